@@ -6,6 +6,7 @@ import { runCheckCommand } from '../../scripts/commands/check.ts'
 import { compareLabWithBaseRevision } from '../../scripts/lib/bundle/revisions/compare-with-base.ts'
 import { loadRevisionToDeploy } from '../../scripts/lib/bundle/revisions/deploy-target.ts'
 import { suiteWithRepository } from '../bundle/temporary-repository.ts'
+import { buildSmallLab, listLabProblems } from '../renderers/small-lab.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { buildLanLab } from './base-labs.ts'
 
@@ -57,6 +58,19 @@ test('the commit that fixes the error is compared with its base, and can be roll
     ['/etc/app.conf'],
   )
   assert.is(await deployAt(earlier), earlier)
+})
+
+test('an error that cannot be accepted says so if lab.yaml tries to', () => {
+  const listHelp = (...patches: string[]) => listLabProblems(buildSmallLab(...patches)).map(({ help }) => help)
+  const resolver = (servers: string) => `services/resolver.yaml: { hosts: [all], servers: [${servers}] }`
+  const entry = 'lab.yaml: { acceptWarnings: [{ rule: resolvers-all-of-lab, subject: resolver, reason: Ours }] }'
+
+  assert.not.match(listHelp(resolver('10.9.0.20')).join(), 'acceptWarnings')
+  assert.match(
+    listHelp(resolver('10.9.0.20'), entry).join(),
+    /^add an external DNS server.*\. This error cannot be accepted, so remove its entry from "acceptWarnings"/,
+  )
+  assert.equal(listHelp(resolver('10.9.0.20, 198.51.100.53')), [])
 })
 
 test.run()

@@ -78,9 +78,28 @@ export function enforceAcceptance(finding: Finding, acceptances: readonly Warnin
   return { ...finding, severity: 'error', help }
 }
 
+/** Says in an error's help that an entry for its rule has no effect. Entries that accept another finding do not count. */
+export function explainIgnoredAcceptances(
+  findings: readonly Finding[],
+  acceptances: readonly WarningAcceptance[],
+): readonly Finding[] {
+  const unused = acceptances.filter((each) => !findings.some((finding) => acceptsWarning(each, finding)))
+  return findings.map((finding) => {
+    const { severity, rule, help } = finding
+    if (severity !== 'error' || !unused.some((each) => each.rule === rule)) return finding
+    const separator = endsInLineToCopy(help) ? '  and note that this' : `${help.endsWith('?') ? '' : '.'} This`
+    const remark = 'error cannot be accepted, so remove its entry from "acceptWarnings" in lab.yaml'
+    return { ...finding, help: `${help}${separator} ${remark}` }
+  })
+}
+
 /** Two spaces begin and end what the user should copy, and a full stop must not become part of that. */
+function endsInLineToCopy(help: string): boolean {
+  return help.split('  ').length % 2 === 0
+}
+
 function chooseTransition(help: string): string {
-  if (help.split('  ').length % 2 === 0) return '  or, if'
+  if (endsInLineToCopy(help)) return '  or, if'
   return help.endsWith('?') ? ' If' : '. If'
 }
 

@@ -33,6 +33,7 @@ import { valueAtPath } from './value-at-path.ts'
 import {
   acceptsWarning,
   enforceAcceptance,
+  explainIgnoredAcceptances,
   numberRepeatedDetails,
   type WarningAcceptance,
 } from './accepted-warnings.ts'
@@ -121,7 +122,8 @@ export function parseAndValidateLab(
   const withFindings = (all: readonly Finding[]): LabDefinition => {
     const explained = explainReferencesToDestroyedGuests(explainBooleanDestroy(all, valueAt), draft.lab, valueAt)
     const joined = unreadable ? all : reportJoinedEntries(explained, files, () => getSchemaDefinitions(renderers))
-    const reported = isLenient ? joined : joined.map((finding) => enforceAcceptance(finding, acceptances))
+    const annotated = explainIgnoredAcceptances(joined, acceptances)
+    const reported = isLenient ? annotated : annotated.map((finding) => enforceAcceptance(finding, acceptances))
     return {
       title,
       lab: reported.some(isError) ? null : lab,
