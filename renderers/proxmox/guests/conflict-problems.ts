@@ -69,7 +69,10 @@ function checkMachine(report: ConflictReporter, host: GuestWithCreateOptions, { 
     const refuse = (reason: string, help: string) =>
       report(['create', 'pci', index, 'options', 'legacy-igd'], `"legacy-igd" ${reason}`, help)
     if (!/:02(?:\.0)?$/.test(address))
-      refuse('works only for the device 00:02.0', 'write  address: 0000:00:02.0  or remove "legacy-igd"')
+      refuse(
+        'works only for the device 00:02.0',
+        `write  address: 0000:00:02.0  under create.pci[${index}], or remove "legacy-igd"`,
+      )
     if (isQ35) refuse('does not work with q35', 'write  machine: pc  under create, or remove "legacy-igd"')
     if (display !== 'none') refuse('must be the only display', 'write  vga: none  under create.options')
     if (romBar === false) refuse("needs the device's ROM", 'remove "romBar"')
@@ -90,13 +93,14 @@ function checkDisk(report: ConflictReporter, item: GuestItem): void {
   const values = new Map(Object.entries(options).map(([name, value]) => [name, formatSubOptionValue(name, value)]))
   const refuse = (name: string, reason: string, help: string) =>
     report([...optionsPath, name], `"${name}" of ${describeGuestKey(key)} ${reason}`, help)
+  const suggest = (line: string) => `write  ${line}  under ${optionsPath.join('.')}`
 
   const cache = values.get('cache') ?? 'none'
   if (values.get('aio') === 'native' && ['writeback', 'writethrough', 'unsafe'].includes(cache))
     refuse(
       'aio',
       `is native, which does not work with the cache mode ${cache}`,
-      'write  aio: threads  under options, or  cache: none',
+      `${suggest('aio: threads')}, or  cache: none`,
     )
 
   const readLimit = (name: string) => Number(values.get(name) ?? 0)
@@ -115,7 +119,7 @@ function checkDisk(report: ConflictReporter, item: GuestItem): void {
       refuse(
         name,
         `is for bursts, and needs a lower limit in "${steady}"`,
-        `write  ${steady}: ${readLimit(name)}  or less`,
+        `${suggest(`${steady}: ${readLimit(name)}`)}, or a lower limit`,
       )
   }
 }
@@ -155,7 +159,7 @@ function checkContainerOptions(
 
   for (const { network, options = {} } of Object.values(addresses)) {
     if (options['ip6'] !== 'auto' || !isPveTrue(String(options['host-managed']))) continue
-    const help = 'write  ip6: dhcp  under options, or remove "host-managed"'
+    const help = `write  ip6: dhcp  under "options" in addresses.${network}, or remove "host-managed"`
     report(['addresses', network, 'options', 'ip6'], 'a NIC that the node manages cannot use SLAAC', help)
   }
 }

@@ -28,6 +28,8 @@ interface SystemClue {
   readonly os: GuestOs
   /** False for a word in a name that the user may have chosen, of a file or of a server. Talos's files lack its name. */
   readonly isCertain: boolean
+  /** Of a published template or image of Debian. */
+  readonly release?: string | undefined
 }
 
 export function checkGuestSystem(report: Reporter, host: GuestWithCreateOptions, lab: Lab): void {
@@ -36,7 +38,7 @@ export function checkGuestSystem(report: Reporter, host: GuestWithCreateOptions,
   if (os === 'other' || create.existing === true) return
   const [ofSource, ofOstype] = [findSourceClue(host, lab), findOstypeClue(host)]
   const clue = [ofSource, ofOstype].find((each) => each !== null && each.os !== os)
-  if (clue == null) return
+  if (clue == null) return checkDebianRelease(report, host, ofSource)
   if (ofSource !== null && clue === ofOstype) {
     // Proxmox VE sets a container's network up by its type, whereas a VM only gets other defaults.
     const severity = host.guest.type === 'lxc' && clue.os === 'other' ? 'acceptableError' : 'warning'
@@ -51,7 +53,15 @@ export function checkGuestSystem(report: Reporter, host: GuestWithCreateOptions,
     return item.warning('os-mismatch', `${mismatch}, so quorate takes it for the wrong system`, help)
   const message = `${mismatch}, so a deployment would try to log in and manage it as ${os === 'debian' ? 'Debian' : 'Ubuntu'}`
   if (clue.isCertain) item.acceptableError('os-mismatch', message, help)
-  else item.warning('os-mismatch', message, help)
+  else item.warning('os-mismatch', message, `${help}, or accept this warning if the name is misleading`)
+}
+
+/** Only a warning, because the guest may have been upgraded since it was created. */
+function checkDebianRelease(report: Reporter, { name, debian }: GuestWithCreateOptions, clue: SystemClue | null): void {
+  if (debian === undefined || clue?.release === undefined || clue.release === String(debian)) return
+  const message = `${name} ${clue.text}, but "debian" is ${debian}, so checks and rehearsals assume the wrong release`
+  const help = `write  debian: ${clue.release}  beside "create", or change "${clue.path[0]}" to Debian ${debian}, which affects only a new guest`
+  report.at(...clue.path).warning('os-mismatch', message, help)
 }
 
 function findSourceClue(host: GuestWithCreateOptions, lab: Lab): SystemClue | null {
@@ -66,13 +76,23 @@ function findSourceClue(host: GuestWithCreateOptions, lab: Lab): SystemClue | nu
   const word = [...inFile, ...inServer].find((each) => osByWord.has(each))
   if (word === undefined) return null
 
+  // A template without a storage is a name in Proxmox VE's catalogue.
+  const isPublished = (source.kind === 'template' && !/[:/]|\.tar\b/.test(address)) || hasPublishedForm(file)
+  const namesManagedSystem = inFile.some((each) => (osByWord.get(each) ?? 'other') !== 'other')
   const text = `is created from ${file}${inFile.includes(word) ? '' : ` of ${server}`}`
   return {
     path: [source.kind],
     text,
     os: osByWord.get(word)!,
-    isCertain: word === inFile[0] || /(?:^|\.)talos\.dev$/.test(server),
+    isCertain: (word === inFile[0] && isPublished && !namesManagedSystem) || /(?:^|\.)talos\.dev$/.test(server),
+    release: /^debian-(1[23])[-.]/.exec(file)?.[1],
   }
+}
+
+/** Publishers put a version behind the system and its edition, or name the architecture or the kind of image. */
+function hasPublishedForm(file: string): boolean {
+  const version = /^[a-z]+(?:[-_](?:base|ce|cloud|coreos|generic|leap|linux|ova|scale|server|stream))*[-_]?v?\d/i
+  return version.test(file) || /amd64|x86[-_]64|arm64|aarch64|cloudimg|genericcloud|production_/i.test(file)
 }
 
 function splitIntoWords(text: string): readonly string[] {

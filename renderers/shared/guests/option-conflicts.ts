@@ -58,7 +58,11 @@ function* findMemoryHotplugConflicts(vm: VmSettings): Generator<OptionConflict> 
     memory < minimum
       ? `memory hotplug needs at least ${minimum} MiB, and it has ${memory} MiB`
       : `hot-plugged memory comes in modules, which cannot add up to ${memory} MiB`
-  yield { key: 'hotplug', reason, help: `write  memory: ${usable}MiB  or remove memory from "hotplug"` }
+  yield {
+    key: 'hotplug',
+    reason,
+    help: `write  memory: ${usable}MiB  beside "create", or remove memory from "hotplug"`,
+  }
 }
 
 function roundUpToModules(memory: number, minimum: number, firstModuleMiB: number): number {
@@ -78,7 +82,7 @@ function* findHugePageConflicts(vm: VmSettings): Generator<OptionConflict> {
   const memory = readMemoryMiB(vm)
   if (!(memory % step > 0)) return
   const reason = `its huge pages need a multiple of ${step} MiB, and it has ${memory} MiB`
-  yield { key: 'hugepages', reason, help: `write  memory: ${Math.ceil(memory / step) * step}MiB` }
+  yield { key: 'hugepages', reason, help: `write  memory: ${Math.ceil(memory / step) * step}MiB  beside "create"` }
 }
 
 function* requireNuma({ lines, isComplete }: VmSettings, key: string, feature: string): Generator<OptionConflict> {
@@ -107,7 +111,7 @@ function* findNumaConflicts(vm: VmSettings): Generator<OptionConflict> {
   const [[key] = []] = nodes
   if (key === undefined || !vm.isComplete || !(Math.abs(total - memory) > 0)) return
   const reason = `its NUMA nodes have ${total} MiB together, and it has ${memory} MiB`
-  yield { key, reason, help: `write  memory: ${total}MiB  or change the memory of the NUMA nodes` }
+  yield { key, reason, help: `write  memory: ${total}MiB  beside "create", or change the memory of the NUMA nodes` }
 }
 
 function* findCpuConflicts(vm: VmSettings): Generator<OptionConflict> {
