@@ -1,4 +1,4 @@
-/** The review names the settings that still have the address of a destroyed guest. */
+/** The review names the settings that still have an address that leaves the lab. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import type { Json } from '../../renderers/renderer.ts'
@@ -72,6 +72,27 @@ test('after the destruction, only a file that gains the address is named', () =>
   const destroyed = applyMergePatch(applyMergePatch(lab, withOwnFile(`${ip}\n`)), destroy)
   const resolver = { 'services/resolver.yaml': { hosts: ['crm'], servers: [ip] } }
   assert.match(describe(destroyed, resolver), /still in services\/resolver\.yaml \(servers\)\.$/)
+})
+
+test('the old address of a guest, of a node that leaves, and of a virtual IP is named', () => {
+  const uses = (address: string, patch: Json = {}) =>
+    applyMergePatch(applyMergePatch(lab, patch), withOwnFile(`${address}\n`))
+  const readdress = { [mail]: { addresses: { lan: ['192.0.2.63', ip6] } } }
+  assert.is(
+    describe(uses(ip), readdress),
+    `${ip} is no longer an address of mail, but it is still in files/crm/etc/relay.conf (line 1).`,
+  )
+  assert.is(describe(uses(ip), { ...readdress, ...withOwnFile('192.0.2.63\n') }), '')
+
+  const node = { 'nodes/pve9.yaml': { id: 9, addresses: { lan: { port: 'eno1', address: '192.0.2.99' } } } }
+  assert.match(describe(uses('192.0.2.99', node), { 'nodes/pve9.yaml': null }), '192.0.2.99 leaves the lab with pve9')
+
+  const virtual = (web: string) => ({ 'networks.yaml': { lan: { virtual: { web } } } })
+  assert.match(describe(uses('192.0.2.98', virtual('192.0.2.98')), virtual('192.0.2.97')), 'no longer a virtual IP')
+})
+
+test('a guest that is no longer managed keeps its address', () => {
+  assert.is(describe(applyMergePatch(lab, withOwnFile(`${ip}\n`)), { [mail]: null }), '')
 })
 
 test.run()

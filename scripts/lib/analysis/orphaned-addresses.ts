@@ -1,4 +1,4 @@
-/** Names the settings that still have the address of a guest with "destroy". Pure. */
+/** Names the settings that still have an address that leaves the lab. Pure. */
 import { defineEffect, type Lab, type LabEffect, type Renderer } from '../../../renderers/renderer.ts'
 import { isRecord, unique } from '../../../renderers/shared/collections.ts'
 import { listHostIps } from '../../../renderers/shared/guests/storage-servers.ts'
@@ -11,7 +11,7 @@ import {
 } from '../../../renderers/shared/model/lab.ts'
 import { parseIpAddress } from '../../../renderers/shared/network/subnet.ts'
 
-const stillUsed = defineEffect('address-still-used', 'notice', 'Still uses the address of', 'guest')
+const stillUsed = defineEffect('address-still-used', 'notice', 'Leaves settings with the old address of', 'guest')
 
 /** A text of the lab. `place` is the path to a value, or the number of a line. */
 interface Setting {
@@ -20,38 +20,68 @@ interface Setting {
   readonly text: string
 }
 
-/** Covers the guests that the change destroys, and the files that it gives the address of a guest destroyed earlier. */
+interface LostAddress extends Pick<LabEffect, 'subject' | 'noun'> {
+  readonly ip: string
+  /** The start of the effect's sentence. */
+  readonly cause: string
+  /** Set if the address left with an earlier change, so that only the files that gain it are named. */
+  readonly isEarlier?: boolean
+}
+
 export function describeOrphanedAddresses(
   before: Lab,
   after: Lab,
   renderers: readonly Renderer[],
 ): readonly LabEffect[] {
-  const doomed = Object.values(after.guestsToDestroy ?? {})
-  if (doomed.length === 0) return []
+  const virtual = listVirtualAddresses(after).map(({ ip }) => ip)
+  const taken = new Set([...Object.values(after.hosts).flatMap(listHostIps), ...virtual])
+  const candidates = [
+    ...listAddressesOfDestroyedGuests(before, after),
+    ...listAddressesOfOtherHosts(before, after),
+    ...listVirtualAddresses(before),
+  ]
+  const lost = candidates.filter(({ ip }) => !taken.has(ip))
+  if (lost.length === 0) return []
 
-  const taken = new Set(listOwnedAddresses(after))
   const [oldSettings, settings] = [indexByAddress(before, renderers), indexByAddress(after, renderers)]
-  return doomed.flatMap(({ host }) => {
+  return lost.flatMap(({ subject, noun, ip, cause, isEarlier }) => {
+    const known = new Set(isEarlier === true ? oldSettings.get(ip)?.map(({ file }) => file) : [])
+    const users = settings.get(ip)?.filter(({ file }) => !known.has(file)) ?? []
+    if (users.length === 0) return []
+    return { ...stillUsed(subject, `${cause}, but it is still in ${formatPlaces(users)}.`), noun }
+  })
+}
+
+function listAddressesOfDestroyedGuests(before: Lab, after: Lab): readonly LostAddress[] {
+  return Object.values(after.guestsToDestroy ?? {}).flatMap(({ host }) => {
     const { name, guest } = host
     // The file may have lost an address, or its network, as it got the key.
     const old = before.hosts[name]?.guest?.vmid === guest.vmid ? before.hosts[name] : undefined
-    const orphaned = unique([host, old ?? host].flatMap(listHostIps)).filter((ip) => !taken.has(ip))
-
-    return orphaned.flatMap((ip) => {
-      const known = new Set(old === undefined ? oldSettings.get(ip)?.map(({ file }) => file) : [])
-      const users = settings.get(ip)?.filter(({ file }) => !known.has(file)) ?? []
-      if (users.length === 0) return []
-      return stillUsed(name, `No host has ${ip} once ${name} is destroyed, but it is still in ${formatPlaces(users)}.`)
+    return unique([host, old ?? host].flatMap(listHostIps)).map((ip) => {
+      const cause = `No host has ${ip} once ${name} is destroyed`
+      return { subject: name, noun: 'guest', ip, cause, isEarlier: old === undefined }
     })
   })
 }
 
-function listOwnedAddresses({ hosts, networks }: Lab): readonly string[] {
-  const virtual = Object.values(networks).flatMap(({ router, virtual: named = {} }) => [
-    router,
-    ...Object.values(named),
-  ])
-  return [...Object.values(hosts).flatMap(listHostIps), ...virtual.flat()]
+/** A guest that only leaves the lab keeps running at its address. A renamed one keeps its VMID. */
+function listAddressesOfOtherHosts(before: Lab, after: Lab): readonly LostAddress[] {
+  const vmids = new Set(Object.values(after.hosts).flatMap(({ guest }) => guest?.vmid ?? []))
+  return Object.values(before.hosts).flatMap((host) => {
+    const { name, kind, guest } = host
+    const stays = Object.hasOwn(after.hosts, name) || (guest?.vmid != null && vmids.has(guest.vmid))
+    if (kind === 'guest' && !stays) return []
+    const fate = stays ? `is no longer an address of ${name}` : `leaves the lab with ${name}`
+    return listHostIps(host).map((ip) => ({ subject: name, noun: kind, ip, cause: `${ip} ${fate}` }))
+  })
+}
+
+function listVirtualAddresses({ networks }: Lab): readonly LostAddress[] {
+  return Object.values(networks).flatMap(({ name, router, virtual = {} }) =>
+    [['router', router] as const, ...Object.entries(virtual)].flatMap(([subject, ips]) =>
+      ips.map((ip) => ({ subject, noun: 'virtual IP', ip, cause: `${ip} is no longer a virtual IP in ${name}` })),
+    ),
+  )
 }
 
 function indexByAddress(lab: Lab, renderers: readonly Renderer[]): ReadonlyMap<string, readonly Setting[]> {
