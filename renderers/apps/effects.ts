@@ -25,7 +25,7 @@ import { nameMount } from './data-words.ts'
 import { listAppDefinitions, listNeighbors, type AppDefinition } from './definitions.ts'
 import { changesOnlyImages, describeUpdate } from './update-effects.ts'
 
-const removed = defineEffect('application-removed', 'info', 'Removes', 'application')
+const removed = defineEffect('application-removed', 'notice', 'Removes', 'application')
 const renamed = defineEffect('application-renamed', 'info', 'Renames', 'application')
 const hostsChanged = defineEffect('application-hosts-changed', 'notice', 'Changes the hosts of', 'application')
 const relocated = defineEffect('application-relocated', 'notice', 'May leave behind the data of', 'application')

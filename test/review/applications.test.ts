@@ -70,7 +70,7 @@ const moved =
 const changes: readonly (readonly [string, from: LabValues, to: LabValues, headline: string, details: RegExp])[] = [
   ['a first deployment', base, withPhotos(), '✅ Adds photos.', /^$/],
   ['a changed file', withPhotos(), withPhotos({ files: { 'web.conf': 'b\n' } }), '✅ Configures photos.', /^$/],
-  ['a removal', withPhotos(), base, '✅ Removes photos.', /^The containers of photos stop on n1. Its volumes and the data in \/opt\/photos stay/],
+  ['a removal', withPhotos(), base, '⚠️ Removes photos.', /^The containers of photos stop on n1. Its volumes and the data in \/opt\/photos stay/],
   ['another host', withPhotos(), withPhotos({ hosts: ['n2'] }), '⚠️ Changes the hosts of photos.', moved],
   ['a tag that moves', tagged({ 'guests/n1.yaml': vm(121, ['media']) }), tagged({ 'guests/n2.yaml': vm(122, ['media']) }), '⚠️ Changes the hosts of photos. Changes the tags of n1, n2.', moved],
   ['a further host', withPhotos(), withPhotos({ hosts: ['n1', 'n2'] }), '⚠️ Changes the hosts of photos.', /without the data from n1.$/],
@@ -78,7 +78,7 @@ const changes: readonly (readonly [string, from: LabValues, to: LabValues, headl
   ['a new project', withPhotos(), withPhotos({ project: 'pics' }), '⚠️ May leave behind the data of photos. Configures photos.', /^photos gets the project [^\n]* "project: photos" in services\/apps.yaml.$/],
   ['a rename', withPhotos(), lab({ apps: { pics: photos } }), '⚠️ May leave behind the data of pics. Renames photos.', /refuses [^\n]* give pics "project: photos" and "path: \/opt\/photos" in/],
   ['a rename with those keys', withPhotos(), lab({ apps: { pics: { ...photos, project: 'photos', path: '/opt/photos' } } }), '✅ Renames photos.', /^photos is renamed to pics.$/],
-  ['another application in its place', withPhotos(), lab({ apps: { wiki: { web: { image: 'example/wiki:1.0' } } } }), '✅ Removes photos. Adds wiki.', /stop on n1/],
+  ['another application in its place', withPhotos(), lab({ apps: { wiki: { web: { image: 'example/wiki:1.0' } } } }), '⚠️ Removes photos. Adds wiki.', /stop on n1/],
   ['a renamed volume', withPhotos(), withVolumes('db2:/var/lib/db', ...volumes.slice(1)), '⚠️ Changes the storage of photos. Configures photos.', /^photos mounts the volume photos_db2 in place of the volume photos_db.[^\n]*$/],
   ['dropped mounts', withPhotos(), withVolumes(volumes[0]!), '⚠️ Changes the storage of photos. Configures photos.', /^photos no longer mounts \/opt\/photos\/uploads.[^\n]*$/],
   ['a takeover', recipe, withPhotos(), '✅ Adds photos.', /^photos takes over the Compose project of the item stack on n1, with its volumes.[^\n]*$/],

@@ -170,7 +170,7 @@ const listRisks = (count: number) => [
   ...repeatEffect(count, 'guest-rebooted', 'outage', (name) => `${name} reboots.`),
   ...repeatEffect(count, 'backup-stopped', 'unprotected', (name) => `No backup is made of ${name}.`),
   ...repeatEffect(count, 'access-granted', 'info', (name) => `${name} can log in to host-${name}.`),
-  ...repeatEffect(count, 'service-stopped', 'info', (name) => `${name} stops on host-${name}.`),
+  ...repeatEffect(count, 'passwords-ended', 'info', (name) => `${name} stops on host-${name}.`),
 ]
 const routine = repeatEffect(50, 'guest-tagged', 'info', (name) => `The tags are new on ${name}.`)
 

@@ -5,7 +5,7 @@ import type { HostWrite, Step } from '../rollout/rollout.ts'
 import { extractHostFromMemberId } from '../rollout/safety/interruption.ts'
 
 const interrupted = defineEffect('service-interrupted', 'info', 'Interrupts', 'service')
-const stopped = defineEffect('service-stopped', 'info', 'Stops', 'service')
+const stopped = defineEffect('service-stopped', 'notice', 'Stops', 'service')
 
 interface DownMember {
   readonly service: string

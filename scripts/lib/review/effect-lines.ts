@@ -9,15 +9,8 @@ import {
 import { isUpdate } from './headline.ts'
 import { abbreviateNames } from './lists.ts'
 
-/** These have no warning, but they end a service or a way to log in, or put data at risk. */
-const essentialKinds = new Set([
-  'application-removed',
-  'data-not-backed-up',
-  'passwords-ended',
-  'service-interrupted',
-  'service-stopped',
-  'unit-stopped',
-])
+/** These have no warning, but they interrupt a service, end a way to log in, or put data at risk. */
+const essentialKinds = new Set(['data-not-backed-up', 'passwords-ended', 'service-interrupted'])
 
 /** Whether the effect is shown however long the list gets. */
 export function isEssentialEffect(effect: LabEffect): boolean {

@@ -4,7 +4,7 @@ import { unique } from '../../../renderers/shared/collections.ts'
 import { quoteShellWord } from '../../../renderers/shared/quote-shell-word.ts'
 import type { Rollout, UnusedUnit } from './rollout.ts'
 
-const stopped = defineEffect('unit-stopped', 'info', 'Stops', 'unit')
+const stopped = defineEffect('unit-stopped', 'notice', 'Stops', 'unit')
 const left = defineEffect('unit-left', 'notice', 'Does not stop', 'unit')
 
 /** One effect for each unit and outcome, with all its hosts. */
