@@ -5,9 +5,9 @@ import type { LabEdit, LabEffect } from '../../../renderers/renderer.ts'
 import { pluralize } from '../../../renderers/shared/words.ts'
 import { unique } from '../../../renderers/shared/collections.ts'
 import type { Rollout, Step } from '../rollout/rollout.ts'
-import { isRefusalEffect, updateEffectKind } from '../../../renderers/shared/model/lab-effect.ts'
+import { isAccessEffect, isRefusalEffect, updateEffectKind } from '../../../renderers/shared/model/lab-effect.ts'
 import { isCreation, selectActualEffects } from './actual-effects.ts'
-import { joinSentences, maxHeadlineChars, type VerdictSentence } from './fit-headline.ts'
+import { compareRoles, joinSentences, maxHeadlineChars, type VerdictSentence } from './fit-headline.ts'
 
 const maxSentences = 4
 const maxEditSentences = 3
@@ -61,8 +61,8 @@ export function listChangeSentences(
   const steps = rollout.waves.flat()
   const effects = selectActualEffects(all, rollout).filter(({ secondary }) => secondary !== true || steps.length === 0)
   const groups = [...Map.groupBy(effects, ({ action }) => action).values()]
-  const shown = groups.slice(0, maxSentences)
-  const more = groups.slice(maxSentences).flat().length
+  const shown = selectGroups(groups)
+  const more = effects.length - shown.flat().length
   const margins = steps.flatMap((step) => step.groups)
   const setups = (rollout.byHand ?? []).filter(({ automatic }) => automatic === true)
   const isConsequence = ([effect]: readonly LabEffect[]) =>
@@ -94,6 +94,13 @@ export function listChangeSentences(
   return sentences
 }
 
+/** Keeps the worst group, new guests, and the most important of the others, in their order. */
+function selectGroups(groups: readonly (readonly LabEffect[])[]): readonly (readonly LabEffect[])[] {
+  const ranked = groups.slice(1).toSorted(([a], [b]) => compareRoles(findRole(a!), findRole(b!)))
+  const omitted = new Set(ranked.slice(maxSentences - 1))
+  return groups.filter((group) => !omitted.has(group) || isCreation(group[0]!))
+}
+
 /** Names no other effect, because a refused deployment has none. */
 function describeRefusals(refusals: readonly LabEffect[]): readonly VerdictSentence[] {
   const groups = [...Map.groupBy(refusals, ({ action }) => action).values()].slice(0, maxEditSentences)
@@ -110,8 +117,9 @@ function describeEffects(group: readonly LabEffect[]): VerdictSentence {
 }
 
 function findRole(effect: LabEffect): VerdictSentence['role'] {
+  if (effect.severity !== 'info' && effect.severity !== 'notice') return 'risk'
+  if (isAccessEffect(effect)) return 'access'
   if (effect.severity === 'notice') return 'remark'
-  if (effect.severity !== 'info') return 'risk'
   return isCreation(effect) || isUpdate(effect) || effect.kind === 'node-joins' ? 'change' : 'detail'
 }
 

@@ -112,7 +112,7 @@ function listRemarks(review: Review, rollout: Rollout): readonly VerdictSentence
   const remarks: readonly (VerdictSentence | false)[] = [
     rehearsalJob?.state === 'failed' &&
       rehearsal?.well !== false && { text: 'The rehearsal did not finish.', role: 'remark' },
-    warnings.length > 0 && { text: `Has ${pluralize(warnings.length, 'warning')}.`, role: 'remark', isRepeated: true },
+    warnings.length > 0 && { text: `Has ${pluralize(warnings.length, 'warning')}.`, role: 'count', isRepeated: true },
     !code.every(isKnownHostsOrSopsConfig) && { text: 'Also changes code.', role: 'risk' },
     code.some(isKnownHostsOrSopsConfig) && { text: 'Also changes trusted keys.', role: 'risk' },
     hasManualTask(rollout) && { text: 'Needs a manual step.', role: 'remark', isRepeated: true },
