@@ -29,6 +29,11 @@ export function isQuorateUnit({ path, service }: ServiceFile): boolean {
   return service !== 'custom' && path.startsWith('/etc/systemd/system/quorate-')
 }
 
+/** True for the file that tells quorate's health check what to watch. */
+export function isHealthTargetList({ path }: Pick<ServiceFile, 'path'>): boolean {
+  return path === '/etc/quorate/promises.json'
+}
+
 /** True for the files that say what a host's own firewall accepts. */
 export function isFirewallRuleset({ path }: Pick<ServiceFile, 'path'>): boolean {
   return /^\/etc\/quorate\/firewall\.(?:\w+\.)?nft$/.test(path)

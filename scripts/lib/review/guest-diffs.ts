@@ -59,6 +59,11 @@ export function displayGuestHunks(hunks: string): string {
   return lines.map((line) => `${line.slice(0, 1)}${displayGuestLine(line.slice(1))}`).join('\n')
 }
 
+/** True for a guest's configuration, and for the cluster's lists of backup jobs, replication jobs and HA resources. */
+export function followsFromGuests({ path }: FileDiff): boolean {
+  return isGuestConfigPath(path) || /^\/etc\/pve\/(?:jobs\.cfg$|replication\.cfg$|ha\/)/.test(path)
+}
+
 /** The configuration of a guest that leaves the lab stays on its node, unless the guest is among `destroyed`. */
 export function markDestroyedGuests(diffs: readonly FileDiff[], destroyed: readonly string[]): readonly FileDiff[] {
   const isDestroyed = ({ kind, part }: FileDiff) =>

@@ -15,6 +15,9 @@ import { splitProblemsByAge, getUndeployedBase, type ReviewData } from '../revie
 import { unique, sumBy } from '../../../../renderers/shared/collections.ts'
 import { isKnownHostsOrSopsConfig } from '../../bundle/revisions/code-changes.ts'
 import type { Problem } from '../../definition/problem.ts'
+import { isGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
+import { parseGuestPartId } from '../../../../renderers/shared/guests/part-id.ts'
+import { isHealthTargetList } from '../../../../renderers/shared/model/own-files.ts'
 import { pluralize } from '../../../../renderers/shared/words.ts'
 import { formatMandatoryRequirementsMet } from '../text/requirements-text.ts'
 import { formatRehearsalVerdict } from '../text/rehearsal-text.ts'
@@ -43,7 +46,7 @@ import { buildSummary, type SummaryItem } from './summary-markdown.ts'
 import { countVisibleLines, joinFolds, type Fold } from './folds.ts'
 import { isCreation } from '../actual-effects.ts'
 import { isUpdate } from '../headline.ts'
-import { markDestroyedGuests } from '../guest-diffs.ts'
+import { followsFromGuests, markDestroyedGuests } from '../guest-diffs.ts'
 
 /** GitHub's limit is 65,536 characters. This leaves a margin. */
 export const maxGitHubCommentChars = 60_000
@@ -120,17 +123,28 @@ function countChars(blocks: readonly string[]): number {
   return sumBy(blocks, (text) => text.length + 2)
 }
 
-/** The list already says what a new guest or an update is, so their diff is open only if the comment stays short. */
+/**
+ * Shows what the user changed. The list says what happens to existing guests, so the files that follow from that stay
+ * folded. It also names a new guest and an update, so their diff is open only if the comment stays short.
+ */
 function openDiffSection(
   { plan }: ReviewData,
   diffs: readonly FileDiff[],
   items: readonly SummaryItem[],
   spareLines: number,
 ): string {
-  const ofLab = mergeDiffsIgnoringHashes(diffs).filter((diff) => !isQuorateOwnFile(diff))
-  const section = shortDiffSection(ofLab, createFileDiffRiskLookup(plan))
   const { effects = [], edits = [] } = plan?.kind === 'rollout' ? plan : {}
-  const isDescribed = edits.length === 0 && effects.some((effect) => isCreation(effect) || isUpdate(effect))
+  const isAboutGuests = effects.some(({ noun }) => noun === 'guest')
+  const isOnlyAboutGuests = isAboutGuests && edits.length === 0 && !effects.some(isUpdate)
+  const created = effects.filter(isCreation).map(({ subject }) => subject)
+  const showsEdit = (diff: FileDiff) => {
+    if (isGuestConfigPath(diff.path) && created.includes(parseGuestPartId(diff.part) ?? '')) return true
+    if (isQuorateOwnFile(diff) || isHealthTargetList(diff)) return false
+    return !isOnlyAboutGuests && !(isAboutGuests && followsFromGuests(diff))
+  }
+
+  const section = shortDiffSection(mergeDiffsIgnoringHashes(diffs).filter(showsEdit), createFileDiffRiskLookup(plan))
+  const isDescribed = edits.length === 0 && (created.length > 0 || effects.some(isUpdate))
   return isDescribed && items.length + countVisibleLines(section) > spareLines ? '' : section
 }
 
