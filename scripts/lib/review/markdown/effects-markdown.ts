@@ -1,8 +1,8 @@
 /** Describes the effects of a change, and the traffic that it opens or closes, for the list at the top of the comment. */
 import type { LabEffect } from '../../../../renderers/renderer.ts'
 import { isAccessEffect, isRefusalEffect, splitEffectCommand } from '../../../../renderers/shared/model/lab-effect.ts'
-import type { TrafficRule } from '../../analysis/reachability.ts'
-import { selectActualEffects, selectFilteredTraffic } from '../actual-effects.ts'
+import { isVpnClient, type TrafficRule } from '../../analysis/reachability.ts'
+import { isCreation, selectActualEffects, selectFilteredTraffic } from '../actual-effects.ts'
 import { isEssentialEffect, mergeSimilarEffects } from '../effect-lines.ts'
 import { describeLabChangeEffect, isUpdate, omitHeadline } from '../headline.ts'
 import type { ReviewData } from '../review-data.ts'
@@ -44,7 +44,10 @@ function formatEffect(effect: LabEffect): string {
   return command === null ? line : `${line} ${truncatedSpan(command, maxRoutineChars)}`
 }
 
-/** One line for what opens and one for what closes, without the rules that `effects` spell out. */
+/**
+ * One line for what opens and one for what closes, without the rules that `effects` spell out. The clients of a VPN have
+ * their own lines, because they gain and lose access in a lab without a firewall too.
+ */
 function listFirewallItems(
   { changes }: ReviewData,
   effects: readonly LabEffect[],
@@ -60,12 +63,32 @@ function listFirewallItems(
     }))
     .filter(({ at }) => at.length > 0)
 
-  const describe = (verb: string, rules: readonly TrafficRule[]): readonly SummaryItem[] => {
-    const texts = rules.map((rule) => trustedMarkdown(formatRule(rule), maxRoutineChars))
-    const list = joinInline(texts, '; ', 'rule', artifactHint)
-    return rules.length === 0 ? [] : [{ rank: 'access', text: `The firewall ${verb} ${list}.` }]
+  const describe = (start: string, sentences: readonly string[], rank: SummaryItem['rank'] = 'access') => {
+    const texts = sentences.map((sentence) => trustedMarkdown(sentence, maxRoutineChars))
+    return texts.length === 0 ? [] : [{ rank, text: `${start} ${joinInline(texts, '; ', 'rule', artifactHint)}.` }]
   }
-  return [...describe('opens', undescribed), ...describe('closes', closes)]
+  const isForClients = ({ from }: TrafficRule) => from.every(isVpnClient)
+  const formatOthers = (rules: readonly TrafficRule[]) => rules.filter((rule) => !isForClients(rule)).map(formatRule)
+  const gained = undescribed.filter(isForClients)
+  const lost = closes.filter(isForClients).map((rule) => formatClientRule(rule, 'can no longer reach'))
+  const created = new Set(effects.filter(isCreation).map(({ subject }) => subject))
+  const isImplied = gained.every(({ to }) => to.every((host) => created.has(host)))
+  return [
+    ...describe('The firewall opens', formatOthers(undescribed)),
+    ...describe('The firewall closes', formatOthers(closes)),
+    ...describe(
+      'Over the VPN,',
+      gained.map((rule) => formatClientRule(rule, 'can reach')),
+      isImplied ? 'implied-access' : 'access',
+    ),
+    ...describe('Over the VPN,', lost),
+  ]
+}
+
+/** For example "peer laptop can reach blog (all ports)". */
+function formatClientRule({ from, to, at }: TrafficRule, verb: string): string {
+  const ports = at.join(', ').replace('tcp 1–65535, udp 1–65535', 'all ports')
+  return `${from.join(', ')} ${verb} ${to.join(', ')} (${ports})`
 }
 
 /** In the words of the effects: "tcp 53, udp 53 on dns1 for 10.0.1.0/24". */

@@ -5,7 +5,7 @@ import { countWithinLimit, maxTruncationNoteChars, truncationNote } from './size
 
 const [loss, outage, unprotected, notice] = effectSeverities
 
-/** The riskiest first. Items of the last two ranks are left out of the visible list if it is full. */
+/** The riskiest first. Routine items and steps are left out of the visible list if it is full. */
 const ranks = [
   'refusal',
   loss,
@@ -17,6 +17,8 @@ const ranks = [
   'update',
   'interruption',
   'routine',
+  // It follows from a routine item, such as a new guest.
+  'implied-access',
   'step',
 ] as const
 
@@ -45,16 +47,16 @@ export function buildSummary(
   const listLines = (wanted: SummaryItem['rank']) =>
     items.filter(({ rank }) => rank === wanted).map(({ text }) => `- ${text}`)
   const [routine, steps] = [listLines('routine'), listLines('step')]
-  const essential = ranks.slice(0, -2).map(listLines)
+  const essential = ranks.slice(0, ranks.indexOf('routine')).map(listLines)
+  const implied = listLines('implied-access')
 
-  const spare = limits.maxLines - essential.flat().length
+  const spare = limits.maxLines - essential.flat().length - implied.length
   const room = spare < -routineItemsInLongList ? routineItemsInLongList : Math.max(1, spare)
   // The folded rest takes a line too, so it never holds a single item.
   const first = Math.max(1, room - 1)
   const count = routine.length <= first + 1 ? routine.length : first
-  const optional = [...routine.slice(0, count), ...(routine.length + steps.length <= room ? steps : [])]
 
-  const wanted = [...essential, optional]
+  const wanted = [...essential, routine.slice(0, count), implied, routine.length + steps.length <= room ? steps : []]
   const shown = shareChars(wanted, limits.maxChars - maxTruncationNoteChars).flat()
   const cut = wanted.flat().length - shown.length
   const advice = '- ⚠️ **More changes than a comment can hold.** Split this change.'
