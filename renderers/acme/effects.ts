@@ -5,8 +5,8 @@ import { directoryUrl, formatNameSet } from './authority.ts'
 import type { AcmeService } from './schema.ts'
 import { orderingHosts } from './settings.ts'
 
-const ordered = defineEffect('certificate-ordered', 'notice', 'Orders the certificate', 'certificates')
-const abandoned = defineEffect('certificate-not-renewed', 'notice', 'Stops renewing the certificate', 'certificates')
+const ordered = defineEffect('certificate-ordered', 'notice', 'Orders the certificate', 'certificate')
+const abandoned = defineEffect('certificate-not-renewed', 'notice', 'Stops renewing the certificate', 'certificate')
 
 interface CertificateOrder {
   readonly names: string
@@ -28,7 +28,7 @@ export function describeCertificateChanges(before: Lab, after: Lab): readonly La
   }
   for (const name of setDifference(old.keys(), next.keys())) {
     const isKept = old.get(name)!.hosts.some((host) => Object.hasOwn(after.hosts, host))
-    const keptNote = 'The hosts keep it in /var/lib/quorate/acme, and use it again if it returns to the lab.'
+    const keptNote = `The certificate ${name} is no longer renewed. The hosts keep it in /var/lib/quorate/acme, and use it again if it returns to the lab.`
     effects.push(abandoned(name, isKept ? keptNote : `The certificate ${name} leaves the lab together with its hosts.`))
   }
   return effects

@@ -29,6 +29,11 @@ function describeCephChange(before: Lab, after: Lab): readonly LabEffect[] {
   const [old, next] = [before, after].map((lab) => serviceDefinition<CephService>(lab, 'ceph'))
   if (isDeepStrictEqual(old, next)) return []
   if (next === null)
-    return [unlisted('Ceph', 'Ceph is not stopped, but plans no longer count it and no firewall opens its ports.')]
+    return [
+      unlisted(
+        'Ceph',
+        'Ceph leaves the lab. It is not stopped, but plans no longer count it and no firewall opens its ports.',
+      ),
+    ]
   return [described('Ceph', "Plans and updates use the new description of Ceph. Ceph's own settings do not change.")]
 }

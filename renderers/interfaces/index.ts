@@ -176,7 +176,7 @@ function describeVlanModeChanges(before: Lab, after: Lab): readonly LabEffect[] 
   }
   const switched = defineEffect('vlan-mode-changed', 'notice', 'Changes the VLAN mode of', 'bridge')
   return [...bridges].map((bridge) => {
-    const detail = `VLANs that are in use on ${bridge} stop working until the node reboots. If guests have a VLAN tag, shut them down first.`
+    const detail = `With the new VLAN mode, VLANs that are in use on ${bridge} stop working until the node reboots. If guests have a VLAN tag, shut them down first.`
     return switched(bridge, detail)
   })
 }

@@ -17,9 +17,14 @@ export function describeTokenChanges(before: Lab, after: Lab): readonly LabEffec
   const gaining = setDifference(next.withServerToken, old.withServerToken)
   const losing = old.withServerToken.filter((name) => next.withAgentToken.includes(name))
   return [
-    ...gaining.map((name) => granted(name, `${name} gets the server token, which gives full access to the cluster.`)),
+    ...gaining.map((name) =>
+      granted(name, `${name} gets the k3s server token, which gives full access to the cluster.`),
+    ),
     ...losing.map((name) =>
-      revoked(name, `${name} gets the agent token instead. A copy of the server token would still be valid.`),
+      revoked(
+        name,
+        `${name} gets the k3s agent token instead of the server token. A copy of the server token would still be valid.`,
+      ),
     ),
   ]
 }

@@ -52,9 +52,9 @@ function upsNetworkFlows(lab: Lab): readonly Flow[] {
   return [{ title: 'ups', from, network, to: [service.host], traffic: [{ protocol: 'tcp', ports: [nutPort] }] }]
 }
 
-const added = defineEffect('ups-shutdown-added', 'info', 'Enables the shutdown on battery for', 'nodes')
-const removed = defineEffect('ups-shutdown-removed', 'unprotected', 'Disables the shutdown on battery for', 'nodes')
-const sourceChanged = defineEffect('ups-source-changed', 'info', 'Reads the state of the UPS from', 'servers')
+const added = defineEffect('ups-shutdown-added', 'info', 'Enables the shutdown on battery for', 'node')
+const removed = defineEffect('ups-shutdown-removed', 'unprotected', 'Disables the shutdown on battery for', 'node')
+const sourceChanged = defineEffect('ups-source-changed', 'info', 'Reads the state of the UPS from', 'server')
 
 export function describeUpsEffects(before: Lab, after: Lab): readonly LabEffect[] {
   const effects: LabEffect[] = []
@@ -66,7 +66,9 @@ export function describeUpsEffects(before: Lab, after: Lab): readonly LabEffect[
     effects.push(added(node, `${node} and its guests are shut down before the battery of the UPS is empty.`))
   for (const node of setDifference(listFedNames(before), listFedNames(after)))
     if (Object.hasOwn(after.hosts, node))
-      effects.push(removed(node, `${node} and its guests keep running until they lose power.`))
+      effects.push(
+        removed(node, `${node} and its guests are no longer shut down before the battery of the UPS is empty.`),
+      )
   return effects
 }
 

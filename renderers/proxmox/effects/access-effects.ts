@@ -187,10 +187,10 @@ function describeRealms({ realms: before = {} }: Service, { realms: after = {} }
     const old = before[name]?.sync
     if (JSON.stringify(old) === JSON.stringify(sync)) continue
     if (sync === undefined || sync.enabled === false) {
-      effects.push(syncChanged(name, `${name} is not synchronised. Its users and groups stay.`))
+      effects.push(syncChanged(name, `The realm ${name} is not synchronised. Its users and groups stay.`))
       continue
     }
-    effects.push(syncChanged(name, `${name} is synchronised with its directory, now and then on a schedule.`))
+    effects.push(syncChanged(name, `The realm ${name} is synchronised with its directory, now and then on a schedule.`))
     const removals = setDifference(sync.removeVanished ?? [], old?.removeVanished ?? [])
     const detail = `Each sync of ${name} deletes what the directory no longer has (${removals.join(', ')}).`
     if (removals.length > 0) effects.push(syncRemoves(name, detail))

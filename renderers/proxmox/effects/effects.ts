@@ -143,7 +143,7 @@ export function describePveVersionChange(before: Lab, after: Lab): readonly LabE
   if (old === undefined || next === undefined || old === next) return []
   const detail =
     next === 9
-      ? "This does not upgrade the nodes. Upgrade them by hand, one at a time (see quorate's docs/operate/updates.md). No HA file is written until all run Proxmox VE 9 and it has converted the HA groups to rules."
-      : 'Proxmox VE cannot be downgraded. No HA file is written while a node runs version 9.'
+      ? "The lab now needs Proxmox VE 9, but quorate does not upgrade the nodes. Upgrade them by hand, one at a time (see quorate's docs/operate/updates.md). No HA file is written until all run Proxmox VE 9 and it has converted the HA groups to rules."
+      : `The lab now needs Proxmox VE ${next}, but a node cannot be downgraded. No HA file is written while a node runs version 9.`
   return [versionChanged(`Proxmox VE ${next}`, detail)]
 }

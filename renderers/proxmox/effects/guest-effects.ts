@@ -21,6 +21,7 @@ import type { GuestNic } from '../../shared/guests/kind.ts'
 import { compareGuests, type GuestBeforeAndAfter, type GuestChange } from './guest-pairs.ts'
 import { ignored, listIgnoredEdits } from './ignored-edits.ts'
 import { describeRisks, describeSettingChanges, describeSizeChanges, listNewHardware } from './setting-effects.ts'
+import { describeNodeAccess } from './node-access-effects.ts'
 import { describeStorageMove } from './storage-move.ts'
 import { describeReturn } from './destruction-effects.ts'
 
@@ -45,25 +46,32 @@ export function describeGuestChangeImpact(before: Lab, after: Lab, pair: GuestBe
   if (next === undefined)
     return [unmanaged(name, `${name} is no longer managed. It keeps running, with its disks and files.`)]
   const returns = old === undefined ? describeReturn(before, next) : null
-  if (returns !== null) return [returns]
+  const access = describeNodeAccess(before, old, next)
+  if (returns !== null) return [returns, ...access]
   if (!hasCreateOptions(next))
-    return old === undefined ? [listed(name, `${name} must already exist.`)] : describeUnmanagedEdits(old, next)
+    return old === undefined
+      ? [listed(name, `${name} joins the lab, and must already exist.`)]
+      : describeUnmanagedEdits(old, next)
   if (old === undefined || !hasCreateOptions(old)) {
     const detail =
-      old === undefined ? `${name} must already exist.` : `quorate manages the settings of ${name} from now on.`
+      old === undefined
+        ? `${name} joins the lab, and must already exist.`
+        : `quorate manages the settings of ${name} from now on.`
     const isNew = old === undefined && next.guest.create.existing !== true
-    return [isNew ? describeNew(after, next) : listed(name, detail), ...describeRisks(after, next)]
+    return [isNew ? describeNew(after, next) : listed(name, detail), ...access, ...describeRisks(after, next)]
   }
   const change = compareGuests([before, old], [after, next])
+  const reroutings = describeGatewayChanges(change.old, change.next)
   return [
     ...describeRename(old, next),
     ...describeMove(after, old, next, describeStorageMove(change)),
     ...describeSizeChanges(change),
-    ...describeNicChanges(change),
-    ...describeGatewayChanges(change.old, change.next),
+    ...describeNicChanges(change, reroutings),
+    ...reroutings,
     ...describeReservations(old, next),
     ...describeSettingChanges(change),
     ...listIgnoredEdits(change).map((detail) => ignored(name, detail)),
+    ...access,
     ...describeRisks(after, next, change.lines),
   ]
 }
@@ -83,7 +91,6 @@ function describeNew(lab: Lab, host: GuestWithCreateOptions): LabEffect {
     source.kind !== 'template' && `It is created ${describeGuestSource(source)}.`,
     create.cloudInit !== undefined && 'Its cloud-init data is readable on every node.',
     hardware.length > 0 && `It gets ${hardware.join(', ')}.`,
-    create.privileged === true && 'It is privileged, so its root user is root on the node.',
     nics.length > 1 && `Its NICs are in alphabetical order: ${describeNicOrder(nics)}.`,
   ]
   return created(host.name, sentences.filter(Boolean).join(' '))
@@ -174,7 +181,7 @@ function describeReservations(old: VmOrContainerHost, next: VmOrContainerHost): 
 }
 
 /** The host script gives the NICs of networks that go to those that come (guest-nics.sh). */
-function describeNicChanges(change: GuestChange): readonly LabEffect[] {
+function describeNicChanges(change: GuestChange, reroutings: readonly LabEffect[]): readonly LabEffect[] {
   const { name, old, next, lines } = change
   const changed = lines.filter(({ kind }) => kind === nicKind)
   const macs = lines.filter((line) => line.kind === macKind && line.next !== undefined)
@@ -196,29 +203,35 @@ function describeNicChanges(change: GuestChange): readonly LabEffect[] {
     .join(', ')
   const which = inflect(going, 'that NIC', 'those NICs')
   const fate = coming.length === 0 ? `loses ${which}` : `reuses ${which} for ${coming.join(', ')}`
+  const unread = describeUnreadAddresses(change)
+  // That remark needs a sentence before it.
+  const stated = unread === '' ? reroutings.map(({ detail }) => detail).join(' ') : ''
   const sentences = [
     networks !== '' && `${name} is connected to ${networks}.`,
-    ...changedNics.map((nic) => describeNicEdit(name, findOld(nic), nic)),
+    ...changedNics.map((nic) => describeNicEdit(name, findOld(nic), nic, stated)),
     going.length > 0 && `${name} is disconnected from ${going.join(', ')}, and ${fate}.`,
     coming.length > going.length && 'A new NIC gets the lowest free number, and the other NICs keep theirs.',
     ...macs.map((line) => `${name} gets the MAC address ${line.next} on ${line.name}.`),
-    describeUnreadAddresses(change),
-  ]
-  return [readdressed(name, sentences.filter(Boolean).join(' '))]
+    unread,
+  ].filter(Boolean)
+  return sentences.length === 0 ? [] : [readdressed(name, sentences.join(' '))]
 }
 
 const nicOptionLabels = { ip: 'address', gw: 'gateway', ip6: 'IPv6 address', gw6: 'IPv6 gateway', mtu: 'MTU' }
 
-/** Names only the options that differ. Empty for a new NIC. */
-function describeNicEdit(name: string, old: GuestNic | undefined, next: GuestNic): string {
+/** Names only the options that differ, except for the gateways that `stated` has. Empty for a new NIC. */
+function describeNicEdit(name: string, old: GuestNic | undefined, next: GuestNic, stated: string): string {
   if (old === undefined) return ''
   const edits = Object.entries(nicOptionLabels).flatMap(([key, label]) => {
     const [from, to] = [old, next].map(({ at }) => at.find((option) => option.startsWith(`${key}=`))?.split('=')[1])
     if (from === to) return []
+    if (key.startsWith('gw') && stated.includes(` ${to ?? from} in ${next.network}`)) return ''
     if (to === undefined) return `loses the ${label} ${from}`
     return `gets the ${label} ${to}${from === undefined ? '' : ` instead of ${from}`}`
   })
-  return `${name} ${edits.length === 0 ? 'gets other settings for its NIC' : joinWithAnd(edits)} in ${next.network}.`
+  if (edits.length === 0) return `${name} gets other settings for its NIC in ${next.network}.`
+  const unstated = edits.filter(Boolean)
+  return unstated.length === 0 ? '' : `${name} ${joinWithAnd(unstated)} in ${next.network}.`
 }
 
 /** The step says that a guest reboots. This asks what the step would do to the VM without a cloud-init drive. */

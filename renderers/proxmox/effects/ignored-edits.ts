@@ -101,7 +101,7 @@ function listCreationEdits(change: GuestChange): Sentences {
   const reattach = `qm set ${vmid} --delete ${bootDiskSlot(old)} && qm set ${vmid} --${slot} VOLUME --boot order=${slot}`
   return [
     create.existing === true
-      ? differs('existing') && `${name} stays as it is, and is never created again.`
+      ? differs('existing') && `With "existing: true", ${name} stays as it is, and is never created again.`
       : differs('template', 'image', 'imageDownload', 'iso', 'isoDownload', 'clone', 'existing') &&
         `A template or image is only used when ${name} is created. To start again from the new one, first deploy  destroy: ${name}  in its file, and then write a new VMID in place of "destroy".`,
     formatVendorData(change.old.lab, old) !== formatVendorData(next.lab, create) &&

@@ -137,14 +137,14 @@ function describeKeyAndOwner({ id, place, pbs }: BackupStorage, old: Protection,
   if (heir?.pbs === undefined || (pbs === undefined && place !== id)) return effects
   const isKnown = old.storages.some((each) => each.id === heir.id && each.pbs?.encrypted === true)
   if (heir.pbs.encrypted === true && !isKnown) {
-    const detail = `Earlier encrypted backups on ${heir.id} need their old key, so proxmox.storage.${heir.id}.key should be that key.`
+    const detail = `The storage ${heir.id} gets a backup key. Earlier encrypted backups on ${heir.id} need their old key, so proxmox.storage.${heir.id}.key should be that key.`
     effects.push(keyAdded(heir.id, detail))
   }
   const account = heir.pbs.username
   // A user may write to the backups of its own tokens (proxmox-backup, datastore.rs check_backup_owner).
   const isOwner = pbs === undefined || [pbs.username, pbs.username.split('!')[0]].includes(account)
   if (!isOwner && pbs.datastore === heir.pbs.datastore && pbs.namespace === heir.pbs.namespace) {
-    const detail = `Existing backups on ${heir.id} are owned by ${pbs.username}. First change their owner to ${account} on the backup server, or new backups of those guests fail and the old ones may not be listed.`
+    const detail = `The backup account of ${heir.id} changes, but its existing backups are owned by ${pbs.username}. First change their owner to ${account} on the backup server, or new backups of those guests fail and the old ones may not be listed.`
     effects.push(ownerChanged(heir.id, detail))
   }
   return effects

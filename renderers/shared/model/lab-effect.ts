@@ -64,6 +64,7 @@ const accessKinds = new Set([
   'account-removed',
   'expiry-changed',
   'firewall-removed',
+  'node-access-granted',
   'passwords-allowed',
   'peer-access-granted',
   'peer-access-revoked',

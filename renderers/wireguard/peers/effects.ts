@@ -40,7 +40,12 @@ export function describePeerChanges(before: Lab, after: Lab): readonly LabEffect
     }
     const texts = (all: readonly ClientProfile[]) => all.filter(({ client }) => client === name).map(({ text }) => text)
     if (!isDeepStrictEqual(texts(oldProfiles), texts(profiles)))
-      effects.push(profilesChanged(name, `After the deployment, print the new profiles with: quorate peer ${name}`))
+      effects.push(
+        profilesChanged(
+          name,
+          `The VPN profiles of ${name} change. After the deployment, print the new profiles with: quorate peer ${name}`,
+        ),
+      )
   }
   return effects
 }

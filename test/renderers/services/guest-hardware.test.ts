@@ -115,7 +115,7 @@ for (const [guest, from, to, expected] of changes)
 test('the plan lists the hardware of a new guest', () => {
   const { effects } = planEdit(applyMergePatch(base, { 'guests/desk.yaml': null, 'guests/films.yaml': null }), base)
   assert.match(JSON.stringify(effects), /Secure Boot, 4 GiB in scsi1, a TPM, cpu: host.*the PCI device 0000:01:00/)
-  assert.match(JSON.stringify(effects), /the bind mount at \/media \(\/tank\/media.*It is privileged/)
+  assert.match(JSON.stringify(effects), /films is privileged.*the bind mount at \/media \(\/tank\/media/)
 })
 
 test('the plan says that a guest with a bind mount or a device cannot be moved', () => {

@@ -62,6 +62,15 @@ const acceptsPasswords = (host: string) => (hosts: HostFolders) =>
 const hasVendorKey = (change: DeployedChange, vm: string, key: string) => (hosts: HostFolders) =>
   hosts.read('pve1', `var/lib/vz/snippets/quorate-${findVmid(change, vm)}-vendor.yaml`).includes(` ${key}`)
 
+const hasVendorText = (change: DeployedChange, vm: string, text: string) => (hosts: HostFolders) =>
+  hosts
+    .read('pve1', `var/lib/vz/snippets/quorate-${findVmid(change, vm)}-vendor.yaml`)
+    .replaceAll('"', '')
+    .includes(text)
+
+const readConfig = (change: DeployedChange, name: string, hosts: HostFolders) =>
+  hosts.findGuest(findVmid(change, name))?.config
+
 const canReadDirectory = (reader: string, host: string) => (hosts: HostFolders) =>
   hosts.isActive(host, 'slapd.service') &&
   new RegExp(`by dn.exact="cn=${reader},.*" read`).test(hosts.read(host, 'etc/ldap/slapd.conf'))
@@ -127,6 +136,18 @@ export const accountClaims: readonly Claim[] = [
   ],
   [/^(\S+) stays in the pool (\S+)\.$/, (change, name, pool) => assertRemains(change, isInPool(change, name, pool))],
   [
+    /^(\S+) is privileged, so its root user is root on its node\.$/,
+    (change, name) =>
+      assertBecomes(true, change, (hosts) => readConfig(change, name, hosts)?.includes('unprivileged: 1') === false),
+  ],
+  [
+    /^(\S+) gets a writable bind mount of (\S+), which has system files of its node\.$/,
+    (change, name, folder) => {
+      const mount = new RegExp(`^mp\\d+: ${folder},(?!.*\\bro=1)`, 'm')
+      assertBecomes(true, change, (hosts) => mount.test(readConfig(change, name, hosts) ?? ''))
+    },
+  ],
+  [
     /^With the feature (\S+), (\S+) can .*\.$/,
     (change, feature, name) => {
       const hasFeature = findBothGuests(change, name).map(({ config }) => config.includes(`${feature}=1`))
@@ -170,6 +191,14 @@ export const accountClaims: readonly Claim[] = [
       assertBecomes(true, change, (hosts) => readSshdOption(hosts, host, 'ListenAddress') === undefined),
   ],
   [
+    /^"cloudInit" turns on SSH password login on the VM (\S+) when it is created\.$/,
+    (change, vm) => assertBecomes(true, change, hasVendorText(change, vm, 'ssh_pwauth: true')),
+  ],
+  [
+    /^"cloudInit" unlocks the password of \S+ on the VM (\S+)\.$/,
+    (change, vm) => assertBecomes(true, change, hasVendorText(change, vm, 'lock_passwd: false')),
+  ],
+  [
     /^"cloudInit" lets the key (\S+) log in to the default account on the VM (\S+)\.$/,
     (change, key, vm) => assertBecomes(true, change, hasVendorKey(change, vm, key)),
   ],
@@ -198,11 +227,11 @@ export const accountClaims: readonly Claim[] = [
       ),
   ],
   [
-    /^(\S+) gets the server token, which gives full access to the cluster\.$/,
+    /^(\S+) gets the k3s server token, which gives full access to the cluster\.$/,
     (change, agent) => assertBecomes(true, change, (hosts) => readToken(hosts, agent) === readToken(hosts, 'pve1')),
   ],
   [
-    /^(\S+) gets the agent token instead\.$/,
+    /^(\S+) gets the k3s agent token instead of the server token\.$/,
     (change, agent) =>
       assertBecomes(
         true,

@@ -187,7 +187,7 @@ export const outageClaims: readonly Claim[] = [
     (change, node) => assertBecomes(true, change, watchesUps(node)),
   ],
   [
-    /^(\S+) and its guests keep running until they lose power\.$/,
+    /^(\S+) and its guests are no longer shut down before the battery of the UPS is empty\.$/,
     (change, node) => assertBecomes(false, change, watchesUps(node)),
   ],
 ]

@@ -176,6 +176,14 @@ export const scenarios: readonly Scenario[] = [
     changes: [
       { [shop]: { memory: '2GiB' }, [wiki]: { create: { bindMounts: null, features: ['nesting', 'mknod'] } } },
       { [nas]: { create: null } },
+      {
+        [wiki]: { create: { bindMounts: { '/host': { source: '/etc' } } } },
+        'guests/admin.yaml': guest('lxc', 140, { create: { privileged: true } }),
+        'guests/kiosk.yaml': guest('vm', 150, {
+          os: 'other',
+          create: { cloudInit: { ssh_pwauth: true, users: [{ name: 'anna', lock_passwd: false }] } },
+        }),
+      },
       // The test doubles find a guest's folder by its name, so no deployment can follow a rename.
       {
         [shop]: null,
