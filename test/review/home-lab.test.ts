@@ -107,7 +107,8 @@ test('the headline names new guests, however many other effects come before them
   const notices = ['Adds', 'Orders', 'Needs', 'Records', 'Keeps'].map((action) =>
     defineEffect('other', 'notice', action, 'realm')('people', ''),
   )
-  assert.match(formatHeadline(notices), 'Creates blog.')
+  const node = defineEffect('node-joins', 'info', 'Adds the node', 'node')('with-a-name-that-fills-the-line', '')
+  assert.match(formatHeadline([...notices, node]), 'Creates blog.')
 })
 
 test('the lines about a certificate and the UPS name them', () => {

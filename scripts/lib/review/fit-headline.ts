@@ -2,7 +2,7 @@
 import { sumBy } from '../../../renderers/shared/collections.ts'
 
 /** The most important first. The last ones are left out rather than shortened. */
-const roles = ['alarm', 'main', 'risk', 'change', 'access', 'remark', 'count', 'detail'] as const
+const roles = ['alarm', 'main', 'risk', 'creation', 'change', 'access', 'remark', 'count', 'detail'] as const
 
 export interface VerdictSentence {
   readonly text: string

@@ -120,7 +120,8 @@ function findRole(effect: LabEffect): VerdictSentence['role'] {
   if (effect.severity !== 'info' && effect.severity !== 'notice') return 'risk'
   if (isAccessEffect(effect)) return 'access'
   if (effect.severity === 'notice') return 'remark'
-  return isCreation(effect) || isUpdate(effect) || effect.kind === 'node-joins' ? 'change' : 'detail'
+  if (isCreation(effect)) return 'creation'
+  return isUpdate(effect) || effect.kind === 'node-joins' ? 'change' : 'detail'
 }
 
 /** One sentence for effects that are not part of the plan. It names only the first kind. */
