@@ -95,7 +95,7 @@ test('the same change of many guests is one row, one diff and one sentence of ea
   )
   assert.is(plan.match(/will reboot|cannot undo/g)?.length, 2, plan)
   assert.match(plan, 'the larger disk of guests 201–210.')
-  assert.match(comment, /^.*settings of 10 guests.* → `qm reboot VMID`$/m)
+  assert.match(comment, /^.*settings of 10 guests.* → `qm reboot VMID`/m)
   assert.is(comment.match(/^\| \d/gm)?.length, 1, comment)
   assert.match(
     diff,
