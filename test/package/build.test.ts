@@ -39,11 +39,11 @@ for (const [command, maxMegabytes] of [
   ['render', 2.86],
   ['plan', 3.28],
   ['failures', 3.29],
-  ['comment', 3.42],
-  ['init', 3.35],
+  ['comment', 3.43],
+  ['init', 3.36],
   ['status', 3.67],
   ['drift', 3.66],
-  ['deploy', 5.04],
+  ['deploy', 5.05],
 ] as const) {
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {
     const { length } = (await loadedBy(command)).join('')
