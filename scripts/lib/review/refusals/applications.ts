@@ -30,10 +30,11 @@ function predictOnHost(apps: ApplicationHost): readonly Prediction[] {
     networks: new Map(deployed.flatMap(({ networks, project }) => networks.map((name) => [name, project]))),
     volumes: deployed.flatMap((app) => listVolumes(app, 'volume').map((name) => ({ name }))),
   }
+  const replaces = ['application-removed']
   const predict = (code: FailureCode, subject: string, problems: readonly ApplicationProblem[]): Prediction[] =>
     problems.length === 0
       ? []
-      : [{ error: applicationError(code, host, problems), verb: 'change', subject, noun: 'application' }]
+      : [{ error: applicationError(code, host, problems), verb: 'change', subject, noun: 'application', replaces }]
 
   return [
     ...deployed.flatMap((app) => {
