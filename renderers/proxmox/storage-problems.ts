@@ -161,8 +161,8 @@ function checkDuplicates(report: Reporter, all: readonly Storage[], lab: Lab): v
     const message = `the storages "${other.id}" and "${id}" both use ${location}, so each would treat the other's files as its own`
     const help = 'keep only one of them, and list all the content types under its "content"'
     // A disk then has two names, and Proxmox VE may delete it under the one that no guest uses.
-    const hasSharedDisks = [storage, other].every(
-      ({ content }) => content.includes('images') || content.includes('rootdir'),
+    const hasSharedDisks = (['images', 'rootdir'] as const).some((type) =>
+      [storage, other].every(({ content }) => content.includes(type)),
     )
     report.at(id)[hasSharedDisks ? 'acceptableError' : 'warning']('storage-twice', message, help)
   }

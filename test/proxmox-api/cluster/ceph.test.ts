@@ -99,7 +99,7 @@ test("Ceph key files are copied from the node's keyring, and an existing key fil
 test('a storage in use is neither removed nor pointed at another pool', async () => {
   put('nodes/pve1/qemu-server/300.conf', 'scsi0: vms:vm-300-disk-0\n')
   assert.match(await refusalOf({}), '"vms" would be removed')
-  assert.match(await refusalOf({ ...storages, vms: rbd('old') }), '"vms" would point to rbd old')
+  assert.match(await refusalOf({ vms: rbd('old'), files: storages.files }), '"vms" would point to rbd old')
 })
 
 test('a dead node with a monitor and OSDs is not removed, and status shows what is down', async () => {

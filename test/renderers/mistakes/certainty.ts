@@ -64,7 +64,8 @@ export const certaintyMistakes: readonly Mistake[] = [
   ],
   ['warning secret-in-url', [webhook("url: 'https://push.example.org/message?key=lab'")], /seems to contain/],
 
-  ['acceptable storage-twice', [twice('images')], 'keep only one', storages('bb: null')],
+  ['acceptable storage-twice', [twice('rootdir')], 'keep only one', storages('bb: null')],
+  ['warning storage-twice', [twice('images')], 'keep only one', storages('bb: null')],
   ['warning storage-twice', [twice('iso')], 'keep only one', storages('bb: null')],
   [
     'acceptable device-shared',
