@@ -29,7 +29,7 @@ test('another Debian release is only recorded, and not at all for a guest with a
 
 test("a node's network is only recorded, unless services/interfaces.yaml lists the node", () => {
   const port = { 'nodes/pve2.yaml': { addresses: { lan: { gateway: '192.0.2.254' } } } }
-  assert.is(review(port).verdict, '⚠️ Only records the network of pve2.')
+  assert.is(review(port).verdict, '⚠️ Records the network of pve2.')
 
   const mtu = review({ 'networks.yaml': { lan: { mtu: 1400 } } }, { 'services/interfaces.yaml': { hosts: ['pve1'] } })
   assert.equal(mtu.details.match(/(?<=Records new network settings for )\w+/g), ['pve2', 'pve3'])

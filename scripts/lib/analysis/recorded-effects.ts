@@ -12,7 +12,7 @@ import { getOwn } from '../../../renderers/shared/collections.ts'
 import { defaultDebianRelease } from '../../../renderers/shared/model/lab.ts'
 
 const releaseRecorded = defineEffect('release-recorded', 'notice', 'Records the Debian release of', 'host')
-const networkRecorded = defineEffect('network-recorded', 'notice', 'Only records the network of', 'node')
+const networkRecorded = defineEffect('network-recorded', 'notice', 'Records the network of', 'node')
 
 export function describeRecordedFacts(before: Lab, after: Lab): readonly LabEffect[] {
   const { hosts: selectors = [] } = serviceDefinition<{ hosts?: readonly string[] }>(after, 'interfaces') ?? {}
