@@ -29,7 +29,7 @@ jobs:
       - run: npm test -- --no-skips
 
   # Debian 12, as on the hosts, with the daemons installed. No test may be skipped.
-  # Together, these jobs do the same as .ci/run, which takes up to 55 minutes on two cores.
+  # Together, these jobs do the same as .ci/run, which takes up to 70 minutes on two cores.
   debian:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
