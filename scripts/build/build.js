@@ -14,7 +14,6 @@ import {
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { bundledLibraries, refuseUnpinnedLibraries } from './bundled-libraries.js'
-import { prepareCodeCache } from './code-cache.js'
 import { shareChunks } from './shared-chunks.js'
 import { textFile, textFiles } from './text-files.js'
 
@@ -49,7 +48,7 @@ export async function writePublishedBuild(target) {
   const published = join(target, 'published')
   rmSync(published, { recursive: true, force: true })
   const built = dirname(fileURLToPath(await freshBuild()))
-  // The folder may also contain cached bytecode and a cached tarball.
+  // The folder may also contain the compile cache of Node.js and a cached tarball.
   cpSync(built, published, { recursive: true, filter: (path) => path === built || /\.(js|txt)$/.test(path) })
   for (const name of Object.keys(entryPoints)) {
     writeFileSync(join(target, `${name}.js`), `export * from './published/${name}.js'\n`)
@@ -115,7 +114,6 @@ async function build(folder, isCurrent) {
     const libraries = listLibraries(Object.keys(metafile.inputs))
     refuseUnpinnedLibraries(libraries, dependencies)
     writeFileSync(join(tempFolder, 'licences.txt'), collectLicences(libraries))
-    await prepareCodeCache(tempFolder)
     if (!isCurrent()) return
     moveIntoPlace(tempFolder, folder)
     removeOldBuilds(folder)

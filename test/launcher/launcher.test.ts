@@ -1,15 +1,5 @@
 import { execFile } from 'node:child_process'
-import {
-  cpSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -158,57 +148,6 @@ test('a command runs even if the compile cache cannot be written', async () => {
   rmSync(cache, { recursive: true, force: true })
   writeFileSync(cache, '')
   assert.equal(await runLauncher(folder), { exit: 0, out: 'renderers/motd.njk: one\n', err: '' })
-})
-
-/** A checkout whose command is large enough for cached bytecode, and uses each kind of import. */
-async function buildLargeCommand(): Promise<{ readonly folder: string; readonly cache: string }> {
-  const folder = checkout()
-  write(folder, 'renderers/motd.njk', `import{a}from"b";import(c);import.meta;${'x'.repeat(60_000)}`)
-  write(
-    folder,
-    'scripts/verb.ts',
-    `import path, { basename as last } from 'node:path'
-    import * as os from 'node:os'
-    import file from '../renderers/motd.njk'
-    const later = import('node:' + 'url')
-    export const verb = (): void => void later.then(({ fileURLToPath }) =>
-      process.stdout.write(last(fileURLToPath(import.meta.url)).slice(0, 4) + path.sep + file.text.slice(0, 40) + os.EOL))`,
-  )
-  write(
-    folder,
-    'scripts/quorate.ts',
-    sources['scripts/quorate.ts']!.replace('verb();', "verb(); await import('node:url');"),
-  )
-  assert.equal(await runLauncher(folder), largeCommandResult)
-  const caches = readdirSync(buildIn(folder)).filter((name) => name.endsWith('.cache'))
-  assert.is(caches.length, 1)
-  return { folder, cache: join(buildIn(folder), caches[0]!) }
-}
-const largeCommandResult = { exit: 0, out: 'verb/import{a}from"b";import(c);import.meta;x\n', err: '' }
-
-test('the bytecode of a large chunk is cached by the first run, and accepted by the second', async () => {
-  const { folder, cache } = await buildLargeCommand()
-  const written = statSync(cache).ino
-  assert.equal(await runLauncher(folder), largeCommandResult)
-  assert.is(statSync(cache).ino, written)
-})
-
-test('damaged bytecode is replaced instead of run', async () => {
-  const { folder, cache } = await buildLargeCommand()
-  const damaged = readFileSync(cache, 'latin1').replace('import.meta;x', 'import.meta;y')
-  assert.is.not(damaged, readFileSync(cache, 'latin1'))
-  writeFileSync(cache, damaged, 'latin1')
-  assert.equal(await runLauncher(folder), largeCommandResult)
-  assert.not.match(readFileSync(cache, 'latin1'), 'import.meta;y')
-})
-
-test('a command runs even if its bytecode cannot be written, and leaves no file', async () => {
-  const { folder, cache } = await buildLargeCommand()
-  rmSync(cache)
-  write(cache, 'in-the-way', '')
-  const files = readdirSync(buildIn(folder))
-  assert.equal(await runLauncher(folder), largeCommandResult)
-  assert.equal(readdirSync(buildIn(folder)), files)
 })
 
 test('an installed package runs its published build, and does not rebuild', async () => {

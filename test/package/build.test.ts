@@ -23,8 +23,7 @@ async function loadedBy(command: string): Promise<readonly string[]> {
     if (texts.has(name)) return
     const text = readFileSync(join(build, name), 'utf8')
     texts.set(name, text)
-    for (const [, imported = ''] of text.matchAll(/(?:from|import|runCached\(new URL\()"\.\/([\w.-]+\.js)"/g))
-      load(imported)
+    for (const [, imported = ''] of text.matchAll(/(?:from|import)"\.\/([\w.-]+\.js)"/g)) load(imported)
   }
   load('quorate.js')
   const [, entry] = new RegExp(String.raw`import\("\./(${command}-\w{8}\.js)"`).exec([...texts.values()].join()) ?? []
@@ -48,7 +47,7 @@ for (const [command, maxMegabytes] of [
   test(`${command} loads at most ${maxMegabytes} MB`, async () => {
     const { length } = (await loadedBy(command)).join('')
     assert.ok(length <= maxMegabytes * 1e6, `${length} bytes`)
-    assert.ok(length > maxMegabytes * 3e5, 'the search finds the scripts of large chunks')
+    assert.ok(length > maxMegabytes * 3e5, 'the search finds the large chunks')
   })
 }
 

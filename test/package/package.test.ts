@@ -90,7 +90,7 @@ test.before(() => {
  * tools, because unpacking the linters and browser tools takes longer than all other tests in this file.
  */
 function keepBuildersOnly(folder: string): void {
-  const builders = /^(?:@types\/.*|es-module-lexer|esbuild|quorate|typescript)$/
+  const builders = /^(?:@types\/.*|esbuild|quorate|typescript)$/
   const keep = (all: Readonly<Record<string, string>>) =>
     Object.fromEntries(Object.entries(all).filter(([name]) => builders.test(name)))
   for (const name of ['package.json', 'package-lock.json']) {
@@ -217,9 +217,9 @@ test('a repository from init installs the same package, passes check, render and
   const { status, stderr } = quorate('init', made, '--node', ...nodes)
   assert.is(status, 0, stderr)
   execFileSync('npm', ['install', '--prefer-offline', '--ignore-scripts', ...quiet], { cwd: made })
-  // The cached bytecode of this machine is not packed.
+  // The compile cache of this machine is not packed.
   const used = Object.entries(contentsOf(join(repository, 'node_modules/quorate')))
-  const published = used.filter(([path]) => !path.startsWith('dist/compile-cache/') && !path.endsWith('.cache'))
+  const published = used.filter(([path]) => !path.startsWith('dist/compile-cache/'))
   assert.ok(published.length < used.length)
   assert.equal(contentsOf(join(made, 'node_modules/quorate')), Object.fromEntries(published))
   const check = runWithAlias(made, 'quorate check')
