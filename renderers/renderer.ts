@@ -96,7 +96,8 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
   rollback?(activation: PartActivation<S>): RollbackScope
   /**
    * For a step that only reloads a daemon: a command that succeeds only once the daemon uses the new files, or null if
-   * this change cannot be proven. Its success ends the watch for crashes early, and its failure is no error.
+   * this change cannot be proven. After the canary, its success ends the watch for crashes early. Its failure is no
+   * error, except with `isRecordsOnly`.
    */
   reloadCheck?(activation: PartActivation<S>): ReloadCheck | null
   /**

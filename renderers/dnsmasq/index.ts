@@ -15,8 +15,6 @@ import {
   type Probe,
   type Renderer,
   type FileSyntax,
-  type PartActivation,
-  type ReloadCheck,
   type Flow,
   type Lab,
 } from '../renderer.ts'
@@ -44,7 +42,15 @@ import { validateDnsmasqService } from './problems.ts'
 import reservations from './reservations.njk'
 import { listResolverListeners } from './listeners.ts'
 import schema from './schema.json' with { type: 'json' }
-import { dnsmasqConfPath, dnsmasqSettingsByHost, type DnsmasqSettings } from './settings.ts'
+import { dnsmasqReloadCheck } from './reload-check.ts'
+import {
+  dnsmasqConfPath,
+  dnsmasqNamesPath,
+  dnsmasqReservationsPath,
+  qualifyName,
+  dnsmasqSettingsByHost,
+  type DnsmasqSettings,
+} from './settings.ts'
 import type { DnsmasqService } from './schema.ts'
 import { describeOutdatedLeases } from './outdated-leases.ts'
 
@@ -60,19 +66,13 @@ export const dnsmasq: Renderer<DnsmasqSettings> = {
   groups,
   transition: () => ({ kind: 'rolling' }),
   rollback: filesAndUnitsRollback,
-  reloadCheck,
+  reloadCheck: dnsmasqReloadCheck,
   effects: describeOutdatedLeases,
   dhcpServer: (settings) => (settings.ranges.length === 0 ? null : settings),
   reader: async () => (await import('./read.ts')).dnsmasqImportReader,
 }
 
 const unit = 'dnsmasq.service'
-/**
- * The names and reservations files are outside /etc/dnsmasq.d, because Debian's unit would read them there as
- * configuration.
- */
-const namesPath = '/etc/dnsmasq.names'
-const reservationsPath = '/etc/dnsmasq.reservations'
 
 function renderPart(host: string, settings: DnsmasqSettings): Part {
   const from = [
@@ -121,8 +121,8 @@ function renderFiles(host: string, settings: DnsmasqSettings, from: readonly Lab
   const listFile = (path: string, text: FileContent) => defineFile({ path, text, from, onChange, syntax: lineSyntax })
   return [
     defineFile({ path: dnsmasqConfPath, text: renderConf(settings), from, onChange: restart, syntax }),
-    listFile(namesPath, template(names, { hosts: settings.hosts, domain: settings.domain })),
-    listFile(reservationsPath, template(reservations, { reservations: settings.reservations })),
+    listFile(dnsmasqNamesPath, template(names, { hosts: settings.hosts, domain: settings.domain })),
+    listFile(dnsmasqReservationsPath, template(reservations, { reservations: settings.reservations })),
     ...(settings.defaultUpstream ? renderDefaultUpstreamFiles(settings.defaultUpstream, memberId(host)) : []),
   ]
 }
@@ -142,8 +142,8 @@ function renderConf(settings: DnsmasqSettings): FileContent {
     // With bind-dynamic, dnsmasq ignores a query that arrives at an unlisted interface, whatever its destination.
     peerInterface: binding === 'bind-dynamic' ? peerInterface : null,
     options: options.filter((line) => line !== binding),
-    namesPath,
-    reservationsPath,
+    namesPath: dnsmasqNamesPath,
+    reservationsPath: dnsmasqReservationsPath,
   })
 }
 
@@ -215,30 +215,9 @@ function dnsProbes(host: string, settings: DnsmasqSettings): readonly Probe[] {
   if (ip === undefined) return []
   const name = qualifyName(host, settings)
   const title = `dnsmasq@${host} answers for ${name}`
-  const { run, stdout } = addressQuery(ip, name, ip)
+  const run = ['dig', '+short', '+time=2', '+tries=1', `@${ip}`, name, ip.includes(':') ? 'AAAA' : 'A']
+  const stdout = `^${ip.replaceAll('.', String.raw`\.`)}$`
   return [defineProbe({ title, run, ...(settings.byHand !== true && { stdout }), withinSeconds: 10 })]
-}
-
-/**
- * Asks for an address that only the new names file has. dnsmasq rereads the names and the reservations before it answers
- * the next query. A change that adds no address cannot be proven this way.
- */
-function reloadCheck({ before, after }: PartActivation<DnsmasqSettings>): ReloadCheck | null {
-  const server = after?.addresses[0]
-  if (before === null || after === null || server === undefined) return null
-  const known = new Set(before.hosts.flatMap(({ name, ips }) => ips.map((ip) => `${name} ${ip}`)))
-  for (const { name, ips } of after.hosts)
-    for (const ip of ips) if (!known.has(`${name} ${ip}`)) return addressQuery(server, qualifyName(name, after), ip)
-  return null
-}
-
-function addressQuery(server: string, name: string, ip: string): ReloadCheck & { readonly stdout: string } {
-  const run = ['dig', '+short', '+time=2', '+tries=1', `@${server}`, name, ip.includes(':') ? 'AAAA' : 'A']
-  return { run, stdout: `^${ip.replaceAll('.', String.raw`\.`)}$` }
-}
-
-function qualifyName(name: string, { domain }: DnsmasqSettings): string {
-  return domain === null ? name : `${name}.${domain}`
 }
 
 /** The source address of a DHCP client that has no lease yet (RFC 2131, 4.1). */

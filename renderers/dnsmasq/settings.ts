@@ -58,6 +58,12 @@ export type DnsmasqSettings = {
 }
 
 export const dnsmasqConfPath = '/etc/dnsmasq.conf'
+/**
+ * The names and reservations files are outside /etc/dnsmasq.d, because Debian's unit would read them there as
+ * configuration.
+ */
+export const dnsmasqNamesPath = '/etc/dnsmasq.names'
+export const dnsmasqReservationsPath = '/etc/dnsmasq.reservations'
 
 export function dnsmasqSettingsByHost(lab: Lab): PerHost<DnsmasqSettings> {
   const service = serviceDefinition<DnsmasqService>(lab, 'dnsmasq')
@@ -145,6 +151,10 @@ export function sortedReservations(lab: Lab, service: DnsmasqService): DnsmasqSe
   }
   const all = sortedEntries({ ...guests, ...service.reservations })
   return all.map(([name, { mac, address }]) => ({ name, mac: mac.toLowerCase(), ip: address }))
+}
+
+export function qualifyName(name: string, { domain }: DnsmasqSettings): string {
+  return domain === null ? name : `${name}.${domain}`
 }
 
 function isIpv4(ip: string): boolean {

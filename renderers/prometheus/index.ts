@@ -16,9 +16,8 @@ import {
   type PerHost,
   type PartActivation,
   type RollbackScope,
-  type ReloadCheck,
 } from '../renderer.ts'
-import { formatHostAndPort, defineMember, definePool } from '../shared/service-members.ts'
+import { defineMember, definePool } from '../shared/service-members.ts'
 import { sortedEntries } from '../shared/collections.ts'
 import type { GroupMember } from '../shared/model/group.ts'
 import {
@@ -31,6 +30,7 @@ import {
 } from './parts.ts'
 import { validatePrometheusService } from './problems.ts'
 import { listPrometheusListeners } from './listeners.ts'
+import { prometheusReloadCheck } from './reload-check.ts'
 import schema from './schema.json' with { type: 'json' }
 import {
   prometheusPorts,
@@ -129,21 +129,4 @@ function prometheusRollbackScope({ before, after, acts }: PartActivation<Prometh
 function toHours(duration: string): number {
   const hoursPerUnit: Readonly<Record<string, number>> = { h: 1, d: 24, w: 168, y: 8760 }
   return Number(duration.slice(0, -1)) * (hoursPerUnit[duration.slice(-1)] ?? 0)
-}
-
-/** $1: the URL of the daemon's metrics; then the files. Debian's container template has wget, but no curl. */
-const reloadCheckScript = [
-  `get_metrics() { curl -fsg --noproxy '*' --max-time 2 "$1" || wget -qO- --no-proxy --no-hsts --tries 1 --timeout 2 "$1"; }`,
-  `loaded=$(get_metrics "$1" | awk '$1 ~ /^(prometheus|alertmanager)_config_last_reload_success_timestamp_seconds$/ { last = $2 } END { printf "%.0f", int(last) }')`,
-  'shift',
-  'for file; do [ "${loaded:-0}" -ge "$(stat -c %Z "$file")" ] || exit 1; done',
-].join('; ')
-
-/** Prometheus and Alertmanager report when they last loaded all their files. That must not be before the files changed. */
-function prometheusReloadCheck({ after, acts, files }: PartActivation<PrometheusSettings>): ReloadCheck | null {
-  const paths = files.flatMap(({ path, kind }) => (kind === 'removed' ? [] : [path]))
-  if (after === null || paths.length === 0) return null
-  const isServer = acts.some((act) => 'unit' in act && act.unit === prometheusUnits.server)
-  const address = formatHostAndPort(after.address, prometheusPorts[isServer ? 'server' : 'alertmanager'])
-  return { run: ['sh', '-c', reloadCheckScript, 'sh', `http://${address}/metrics`, ...paths] }
 }

@@ -113,12 +113,14 @@ function loadedRulesQuery(fingerprint: string): ReloadCheck {
 }
 
 /** The unit's reload only runs nft. An unchanged fingerprint proves nothing, because the old table has it too. */
-function reloadCheck({ before, after }: PartActivation<ZerotierSettings>): ReloadCheck | null {
+function reloadCheck({ before, after, files }: PartActivation<ZerotierSettings>): ReloadCheck | null {
   if (before === null || after === null) return null
   const fingerprint = nftFingerprint(after.accepts)
-  return fingerprint === nftFingerprint(before.accepts)
-    ? null
-    : { ...loadedRulesQuery(fingerprint), isKernelOnly: true }
+  if (fingerprint === nftFingerprint(before.accepts)) return null
+
+  const check: ReloadCheck = { ...loadedRulesQuery(fingerprint), isKernelOnly: true }
+  // The ID and the subnets are also in the daemon's own files, so only the access list can change this file alone.
+  return files.every(({ path }) => path === rulesPath) ? { ...check, isRecordsOnly: true } : check
 }
 
 function renderFiles(host: string, settings: ZerotierSettings, fingerprint: string): readonly ManagedFile[] {

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
-import { noEffect, type Renderer } from '../../renderers/renderer.ts'
+import { noEffect, type ReloadCheck, type Renderer } from '../../renderers/renderer.ts'
 import { renderLab } from '../../scripts/lib/bundle/render.ts'
 import type { DeployEvent } from '../../scripts/lib/hosts/event.ts'
 import { withGuests } from '../rollout/sketch.ts'
@@ -153,8 +153,10 @@ for (const [title, down, most] of [
     }),
   )
 
+type ReloadOptions = Partial<ReloadCheck> & { readonly soakSeconds?: number }
+
 /** The same daemon, with a reload that interrupts nothing. The check passes only if `unit` is active. */
-const reloading = (unit: string, { isKernelOnly = false, soakSeconds = 2 }): Renderer => ({
+const reloading = (unit: string, { soakSeconds = 2, ...check }: ReloadOptions): Renderer => ({
   ...webRenderer,
   groups: (byHost) => webRenderer.groups(byHost).map((group) => ({ ...group, soakSeconds })),
   parts: (host, settings) =>
@@ -165,16 +167,17 @@ const reloading = (unit: string, { isKernelOnly = false, soakSeconds = 2 }): Ren
   reloadCheck: () => ({
     run: ['systemctl', 'is-active', unit],
     stdout: '^active$',
-    ...(isKernelOnly && { isKernelOnly }),
+    ...check,
   }),
 })
 
-/** Returns the hosts whose step waited at least the 12 s of the crash watch. */
-function findFullyWatchedHosts(unit: string, options = {}) {
+const renderNodes = (body: string, renderers: readonly Renderer[]) =>
+  renderLab({ ...buildBareLab(['a', 'b', 'c']), services: { web: { body } } }, renderers, {}).rendering
+
+/** Returns the hosts whose step waited at least the 12 s of the crash watch. The daemon on `restarted` gets a new process. */
+function findFullyWatchedHosts(unit: string, options: ReloadOptions = {}, restarted = '') {
   const renderers = [reloading(unit, options)]
-  const renderNodes = (body: string) =>
-    renderLab({ ...buildBareLab(['a', 'b', 'c']), services: { web: { body } } }, renderers, {}).rendering
-  return useAndClose(startDeployedBench(renderNodes('one'), 20, renderers), async (bench) => {
+  return useAndClose(startDeployedBench(renderNodes('one', renderers), 20, renderers), async (bench) => {
     const watched = new Set<string>()
     let current = ''
     const sleep = (ms: number) => {
@@ -183,9 +186,13 @@ function findFullyWatchedHosts(unit: string, options = {}) {
     }
     const report = (event: DeployEvent) => {
       if (event.kind === 'phase' && event.phase === 'activated') current = event.hosts.join()
+      if (event.kind === 'phase' && event.phase === 'activated' && current === restarted) {
+        const state = hostFilePath(bench, current, 'run/sim/units/web.service')
+        writeFileSync(state, readFileSync(state, 'utf8').replace('InvocationID=', 'InvocationID=0'))
+      }
       if (event.kind === 'phase' && event.phase === 'probed') current = ''
     }
-    await expectSuccess(bench.deploy(renderNodes('two'), { report, clock: { ...bench.lab.clock, sleep } }))
+    await expectSuccess(bench.deploy(renderNodes('two', renderers), { report, clock: { ...bench.lab.clock, sleep } }))
     return [...watched]
   })
 }
@@ -199,10 +206,29 @@ test('a failed reload check does not fail the step, but the daemon is monitored 
 })
 
 test("only rules that were read back from the kernel also end the group's soak", async () => {
-  const rules = { isKernelOnly: true, soakSeconds: 12 }
+  const rules = { isKernelOnly: true, soakSeconds: 12 } as const
   assert.equal(await findFullyWatchedHosts('web.service', rules), ['a'])
   assert.equal(await findFullyWatchedHosts('missing.service', rules), ['a', 'b', 'c'])
   assert.equal(await findFullyWatchedHosts('web.service', { soakSeconds: 12 }), ['a', 'b', 'c'])
+})
+
+const records = { isRecordsOnly: true, soakSeconds: 12 } as const
+
+test('proven records are confirmed without a soak on every host, except where the process is a new one', async () => {
+  assert.equal(await findFullyWatchedHosts('web.service', records, 'b'), ['b'])
+})
+
+test('records keep the soak if their check cannot tell', async () => {
+  assert.equal(await findFullyWatchedHosts('', { ...records, run: ['sh', '-c', 'exit 2'] }), ['a', 'b', 'c'])
+})
+
+test('a reload that does not take the records is rolled back on the first host', () => {
+  const renderers = [reloading('', { ...records, run: ['sh', '-c', '#!/bin/sh\necho no answer >&2; exit 1'] })]
+  return useAndClose(startDeployedBench(renderNodes('one', renderers), 20, renderers), async (bench) => {
+    const { exit, failure } = await bench.deploy(renderNodes('two', renderers))
+    assert.equal([exit, hostsInPhase(bench, 'activated')], [3, ['a']])
+    assert.match(failure?.what ?? '', 'has loaded the new records", but the check exited with 1 (no answer)')
+  })
 })
 
 test.run()

@@ -20,18 +20,27 @@ interface Change {
   readonly layer?: RolloutLayer
   readonly acts?: readonly HostAction[]
   readonly hasGroup?: boolean
+  readonly kind?: 'pool' | 'quorum'
   readonly service?: Renderer
   setting?(host: string, version: string): string
 }
 
-function plan({ hosts = ['a', 'b', 'c'], layer = 1, acts = reload, hasGroup = true, setting, service }: Change) {
+function plan({
+  hosts = ['a', 'b', 'c'],
+  layer = 1,
+  acts = reload,
+  hasGroup = true,
+  kind = 'pool',
+  setting,
+  service,
+}: Change) {
   const side = (version: string) => {
     const parts = hosts.map((host): PartSketch => {
       const value = setting?.(host, version) ?? version
       return { host, part: 'web', layer, files: value, settings: { value }, effect: { acts } }
     })
     const members = hosts.map((host) => ({ id: `web@${host}` }))
-    return sketchRendering(parts, hasGroup ? [{ id: 'web', minimum: 0, members }] : [])
+    return sketchRendering(parts, hasGroup ? [{ id: 'web', kind, minimum: 0, members }] : [])
   }
   return expectRollout(side('old'), side('new'), {}, [service ?? renderer])
 }
@@ -90,6 +99,39 @@ test('a merged step keeps the full watch if another of its parts acts on the sam
   }
   assert.is(mergeWith('web.service'), undefined)
   assert.equal(mergeWith('zone.service'), [{ unit: 'web.service', run: ['webctl', 'version'] }])
+})
+
+const records: Renderer = { ...renderer, reloadCheck: () => ({ run: ['webctl', 'records'], isRecordsOnly: true }) }
+
+test('a change of records is planned without a soak, on the first host too', () => {
+  const steps = plan({ service: records }).waves.flatMap(mergeSameHostStepsInWave)
+  assert.equal(
+    steps.map(({ seconds, provenGroups }) => [seconds, provenGroups]),
+    Array.from({ length: 3 }, () => [3, ['web']]),
+  )
+  assert.equal(shortened({ service: records, hosts: ['a'] }), ['a'])
+})
+
+test('records keep the soak with a restart, in a quorum, and in a layer that risks a network', () => {
+  assert.equal(shortened({ service: records, acts: [{ unit: 'web.service', do: 'restart' }] }), [])
+  assert.equal(shortened({ service: records, kind: 'quorum' }), [])
+  for (const layer of [0, 3, 4, 5, 6, 7, 8, 9] as const)
+    assert.equal(shortened({ service: records, layer }), [], `layer ${layer}`)
+})
+
+test('a merged step keeps the soak of each group that a part without a proof needs', () => {
+  const step = plan({ service: records }).waves[0]![0]!
+  const mergeWith = (whole: readonly string[]) => {
+    const { reloaded: _, ...other } = {
+      ...step,
+      id: 9,
+      part: 'zone',
+      whole,
+      writes: [{ ...step.writes[0]!, acts: [] }],
+    }
+    return mergeSameHostStepsInWave([step, other])[0]?.provenGroups
+  }
+  assert.equal([mergeWith([]), mergeWith(['zone']), mergeWith(['web'])], [['web'], ['web'], undefined])
 })
 
 test.run()

@@ -66,6 +66,12 @@ export interface ReloadCheck extends Pick<Probe, 'run' | 'stdout'> {
    * fail later, so the proof also ends the soak of the step's groups, and counts in the `access` layer too.
    */
   readonly isKernelOnly?: true
+  /**
+   * Set if the step changes only records that quorate generates, such as DNS names, and none of the daemon's settings.
+   * The proof then ends every soak of the step, on the first host too. Exit code 2 means that the command cannot tell,
+   * and the step keeps its soak. Any other error means that the records are not loaded, and fails the step if it persists.
+   */
+  readonly isRecordsOnly?: true
 }
 
 export interface GroupMember {

@@ -31,16 +31,17 @@ export function describeTimeout({ limitSeconds }: CommandResult): string {
  * Returns what the probe expected and what it found, or null if it passed. `command` is the name that the message uses
  * for the probe's command.
  */
-export function describeProbeFailure(
-  probe: Probe,
-  result: CommandResult,
-  command = displayCommand(probe.run),
-): string | null {
+export function describeProbeFailure(probe: Probe, result: CommandResult, command = nameCommand(probe)): string | null {
   const problems = listServiceProblems(probe, result)
   if (problems !== null) return problems.length === 0 ? null : `${probe.subject}: ${joinServiceProblems(problems)}`
 
   const finding = describeFinding(probe, result)
   return finding === null ? null : `expected "${probe.title}", but ${command} ${finding}`
+}
+
+/** The text of a whole script would bury the finding. */
+function nameCommand({ run }: Probe): string {
+  return run.some((word) => word.startsWith('#!/bin/sh\n')) ? 'the check' : displayCommand(run)
 }
 
 /** Makes the messages of a probe with a `subject` say where it has run. */

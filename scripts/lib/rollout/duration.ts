@@ -3,7 +3,7 @@ import type { Id, ReloadCheck } from '../../../renderers/renderer.ts'
 import { sumBy } from '../../../renderers/shared/collections.ts'
 import { applicationSoakSeconds, parseApplicationPartId } from '../../../renderers/shared/model/application.ts'
 import type { DraftStep } from './steps/draft.ts'
-import type { Rollout, Step } from './rollout.ts'
+import { endsGroupSoaks, type Rollout, type Step } from './rollout.ts'
 import { findHostBundle, findServicePartOnHost, type PlannerModel } from './planner-model.ts'
 import { typicalSeconds } from './typical-times.ts'
 
@@ -27,7 +27,7 @@ export function estimateRolloutStepSeconds(
   soakedGroups: readonly Id[],
   reloadCheck: ReloadCheck | undefined,
 ): number {
-  if (reloadCheck?.isKernelOnly === true) return stepOverheadSeconds
+  if (reloadCheck !== undefined && endsGroupSoaks(reloadCheck)) return stepOverheadSeconds
   if (parseApplicationPartId(part) !== null) return estimateApplicationSeconds(model, writes[0]!.host, part)
   const soaks = soakedGroups.map((id) => (model.after.groups.get(id) ?? model.before.groups.get(id))?.soakSeconds ?? 0)
   const isWatched = writes.some(

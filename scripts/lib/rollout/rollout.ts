@@ -173,6 +173,11 @@ export interface ReloadedUnit extends ReloadCheck {
   readonly unit: string
 }
 
+/** Whether the proof also ends the soak of the step's groups, and not only the watch of the unit. */
+export function endsGroupSoaks({ isKernelOnly, isRecordsOnly }: ReloadCheck): boolean {
+  return isKernelOnly === true || isRecordsOnly === true
+}
+
 /**
  * A lockstep change has three phases: the other hosts stop the service, the master gets its files and reloads, and then
  * the others do the same.

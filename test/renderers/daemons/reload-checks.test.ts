@@ -1,5 +1,4 @@
 /** Runs each reload check against its real daemon: it must fail until the daemon has been told to load the new files. */
-import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -49,7 +48,8 @@ check() { output=$("$@") && printf '%s\\n' "$output" | grep -qE "$pattern"; }
 await sh -c "$up" || exit 198
 sleep 1.1
 cp -r "$new"/etc/. /etc/
-check "$@" && echo 'passed too early'
+check "$@"
+echo "before: $?"
 kill -s "$signal" "$daemon"
 await check "$@" && echo loaded
 `
@@ -59,14 +59,14 @@ function testDaemon(
   planned: () => ReturnType<typeof planCheck>,
   daemon: readonly [start: string, isUp: string, signal: string],
   runInNamespace = inNamespace,
-  absentProgram = '',
+  change = '',
 ) {
-  const without = absentProgram === '' ? '' : `, on a host without ${absentProgram}`
-  const hideProgram =
-    absentProgram === '' ? [] : ['sh', '-c', `ln -sf /bin/false /run/${absentProgram}; PATH=/run:$PATH exec "$@"`, 'sh']
+  const hidePrograms = programs[0].startsWith('prometheus')
+    ? ['sh', '-c', 'for name in curl wget; do ln -sf /bin/false /run/$name; done; PATH=/run:$PATH exec "$@"', 'sh']
+    : []
   const needsRoot = runInNamespace === inNamespaceAsRealRoot && process.getuid?.() !== 0
   testUnlessSkipped(needsRoot ? 'needs root' : daemonSkipReason(...programs), test)(
-    `${programs[0]} passes its reload check only after the reload${without}`,
+    `${programs[0]} passes its reload check only after the reload${change}`,
     () => {
       const { check, labs } = planned()
       assert.ok(check !== undefined, 'the step has no reload check')
@@ -78,10 +78,10 @@ function testDaemon(
             ...folders,
             ...daemon,
             check?.stdout ?? '',
-            ...hideProgram,
+            ...hidePrograms,
             ...(check?.run ?? []),
           )
-          assert.is(stdout, 'loaded\n', `${stdout}${stderr}`)
+          assert.is(stdout, 'before: 1\nloaded\n', `${stdout}${stderr}`)
         }),
       )
     },
@@ -89,15 +89,40 @@ function testDaemon(
 }
 
 const dns = { 'services/dnsmasq.yaml': { network: 'lan', upstream: ['192.0.2.53'], servers: { canary: {}, n1: {} } } }
-testDaemon(['dnsmasq', 'dig', 'ip'], () => planCheck('dnsmasq', dns, { 'nodes/n2.yaml': node(2) }), [
-  'exec dnsmasq -d -C /etc/dnsmasq.conf',
+/** There is no systemd here, so test doubles of systemctl and journalctl show the real daemon's log. */
+const dnsServer = [
+  String.raw`
+    mount -t tmpfs tmpfs /usr/local/bin; mount -t tmpfs tmpfs /var/lib/misc
+    printf '#!/bin/sh\necho 1\n' >/usr/local/bin/systemctl; printf '#!/bin/sh\ntac /run/log\n' >/usr/local/bin/journalctl
+    chmod +x /usr/local/bin/*
+    echo '2100000000 02:00:00:00:00:77 192.0.2.77 leased *' >/var/lib/misc/dnsmasq.leases
+    mkfifo /run/output
+    while read -r line; do echo "$(date +%s.%6N) $line"; done </run/output >/run/log &
+    exec dnsmasq -d -C /etc/dnsmasq.conf 2>/run/output`,
   'dig +short +time=1 +tries=1 @192.0.2.11 n1.example.lab',
   'HUP',
-])
+] as const
+const reserve = (name: string, id: number, mac = id) => ({
+  'services/dnsmasq.yaml': { reservations: { [name]: { mac: `02:00:00:00:00:${mac}`, address: `192.0.2.${id}` } } },
+})
+const dhcp = [
+  { 'nodes/n2.yaml': node(2), 'services/dnsmasq.yaml': { servers: { n1: { ranges: ['192.0.2.100-192.0.2.120'] } } } },
+  reserve('leased', 77),
+].reduce<LabValues>(applyMergePatch, dns)
+const recordChanges: Readonly<Record<string, LabValues>> = {
+  'a new name': { 'nodes/n3.yaml': node(3) },
+  'a removed name': { 'nodes/n2.yaml': null },
+  'a new address and a new name': { 'nodes/n2.yaml': node(4), 'nodes/n3.yaml': node(3) },
+  'a new reservation': reserve('printer', 78),
+  "a reservation's new MAC address": reserve('leased', 77, 79),
+  'a removed reservation that is still leased': { 'services/dnsmasq.yaml': { reservations: null } },
+}
+for (const [title, edit] of Object.entries(recordChanges))
+  testDaemon(['dnsmasq', 'dig', 'ip'], () => planCheck('dnsmasq', dhcp, edit), dnsServer, inNamespace, ` of ${title}`)
 
-test('dnsmasq has no reload check for a removed name', () => {
-  const { check } = planCheck('dnsmasq', { ...dns, 'nodes/n2.yaml': node(2) }, { 'nodes/n2.yaml': null })
-  assert.is(check, undefined)
+test('dnsmasq has no reload check if one of its settings changes too', () => {
+  const edit = { 'nodes/n2.yaml': node(2), 'services/dnsmasq.yaml': { upstream: ['192.0.2.54'] } }
+  assert.is(planCheck('dnsmasq', dns, edit).check, undefined)
 })
 
 const alertmanager = (url: string) => ({ alertmanager: { webhook: { url } } })
@@ -109,15 +134,19 @@ const monitoring = {
     ...alertmanager('http://192.0.2.99:1/old'),
   },
 }
-const planServerCheck = () =>
-  planCheck('prometheus.server', monitoring, { 'services/prometheus.yaml': { interval: 20 } })
+const planServerCheck = (edit: object) =>
+  planCheck('prometheus.server', monitoring, { 'services/prometheus.yaml': edit })
+const newTargets = { exporters: ['canary'], targets: { printer: { addresses: ['[2001:db8::1]:9100', 'printer:80'] } } }
 const server = [
   '. /etc/default/prometheus; exec prometheus $ARGS --storage.tsdb.path=/mnt/data',
   'curl -f http://192.0.2.11:9090/-/ready',
   'HUP',
 ] as const
-for (const absent of ['curl', 'wget'])
-  testDaemon(['prometheus', 'curl', 'wget', 'ip'], planServerCheck, server, inNamespace, absent)
+for (const [title, edit] of [
+  ['a setting', { interval: 20 }],
+  ['new and removed targets', newTargets],
+] as const)
+  testDaemon(['prometheus', 'curl', 'ip'], () => planServerCheck(edit), server, inNamespace, ` of ${title}`)
 testDaemon(
   ['prometheus-alertmanager', 'curl', 'ip'],
   () =>
@@ -131,15 +160,32 @@ testDaemon(
   ],
 )
 
-test("a response that breaks off does not distort the time of Prometheus's last reload", () => {
-  const [, , checkScript] = planServerCheck().check?.run ?? []
-  const metric = 'prometheus_config_last_reload_success_timestamp_seconds'
-  const runCheck = (loadedAt: number) => {
-    const doubles = `curl() { printf '${metric} 1.7'; return 28; }; wget() { printf '# HELP\\n${metric} ${loadedAt}\\n'; }`
-    return spawnSync('sh', ['-c', `${doubles}; ${checkScript}`, 'sh', 'URL', process.execPath]).status
-  }
-  assert.equal([runCheck(1_000_000_000), runCheck(2_100_000_000)], [1, 0])
+test('only scrape targets count as the records of Prometheus', () => {
+  const rules = { Hot: { expr: 'vector(1) > 2', summary: 'It is hot.' } }
+  const edits = [newTargets, { ...newTargets, interval: 20 }, { ...newTargets, rules }]
+  assert.equal(
+    edits.map((edit) => planServerCheck(edit).check?.isRecordsOnly),
+    [true, undefined, undefined],
+  )
 })
+
+testUnlessSkipped(daemonSkipReason('prometheus', 'curl', 'ip'), test)(
+  'Prometheus fails its check if it has reloaded another file, and the check cannot tell if it does not answer',
+  async () => {
+    const { check, labs } = planServerCheck(newTargets)
+    const commands = `
+      export QUORATE_ROOT=$1; shift
+      mount -t tmpfs tmpfs /mnt; ip link set lo up; ip addr add 192.0.2.11/32 dev lo
+      "$@" 2>/dev/null; echo $?
+      prometheus --config.file=/dev/null --storage.tsdb.path=/mnt/data 2>/dev/null &
+      for _ in $(seq 300); do curl -fso /dev/null http://192.0.2.11:9090/-/ready && break; sleep 0.2; done
+      "$@" 2>&1; echo $?`
+    await withFilledFiles(labs[1]!, async (folder) => {
+      const { stdout } = inNamespace(commands, join(folder, 'n1'), ...(check?.run ?? []))
+      assert.is(stdout, '2\n192.0.2.19:9100 is not a target\n1\n')
+    })
+  },
+)
 
 const access = (tcp: number) => ({ web: { users: ['anna'], network: 'lan', hosts: ['n3'], tcp: [tcp] } })
 const visitors = {

@@ -196,9 +196,8 @@ function buildHostCheck(state: RolloutState, step: MergedStep, write: HostWrite)
   // If nothing was ever deployed to the host and none of the parts runs there, there is nothing to roll back to.
   const isRunning = (part: string) => findBundlePart(state.assumed[host], part) !== undefined
   const isFresh = state.before[host] === undefined && !step.parts.some(isRunning)
-  // The other parts of a merged step may need their soak.
-  const endsSoak = step.parts.length === 1 && reloaded?.[0]?.isKernelOnly === true
-  return { ...buildHostHealthCheckSpec(host, probes, acts, isFresh, reloaded), endsSoak }
+  const spec = buildHostHealthCheckSpec(host, probes, acts, isFresh, reloaded)
+  return reloaded?.length ? { ...spec, provenGroups: step.provenGroups ?? [] } : spec
 }
 
 function mayPartStayDown({ mayStayDown = [] }: MergedStep, host: string, part: string): boolean {

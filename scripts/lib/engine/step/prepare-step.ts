@@ -1,5 +1,6 @@
 /** Takes a step through the phases that change nothing: staged, validated and gated. */
 import { FailureError, asFailure } from '../../failure.ts'
+import { bindReloadChecksToProcesses } from '../../hosts/groups/host-health.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { preserveVmSshHostKeys } from './changed-guests.ts'
 import { isConcurrentWriteError } from './files/concurrent-writes.ts'
@@ -28,7 +29,8 @@ import {
 export interface PreparedStep extends StepTimer {
   readonly endpoints: RequiredSshEndpoints
   readonly peerLogins: readonly PeerLogin[]
-  /** The checks of the groups after the activation. */
+  /** The checks of the hosts and of the groups after the activation. */
+  readonly hostChecks: StepJob['hostHealthChecks']
   readonly groupChecks: StepJob['verifyHealthChecks']
   readonly backends: BackendWatch | null
 }
@@ -51,7 +53,11 @@ export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisa
   const backends = job.isRollback ? null : ((await context.watchStepBackends?.(job.step)) ?? null)
   // Ceph comes first, because its gate may wait for minutes.
   const cephSummary = (await context.ceph?.assertMayStart()) ?? []
-  const downMembers = await assertStepSafeToStart(context, job)
+  // Concurrently, so that the gate's call to each host also asks for its processes.
+  const [downMembers, hostChecks] = await Promise.all([
+    assertStepSafeToStart(context, job),
+    Promise.all(job.hostHealthChecks.map((spec) => bindReloadChecksToProcesses(session, spec))),
+  ])
   const groupSummary =
     job.gateHealthChecks.length === 0
       ? []
@@ -62,7 +68,7 @@ export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisa
   if (ha.isOpen()) await context.ceph?.assertMayStart()
   if (ha.isOpen()) await assertStepSafeToStart(context, job)
   ha.refuseLate()
-  return { ...time, endpoints, peerLogins, backends, groupChecks: listChecksAfterGate(job, downMembers) }
+  return { ...time, endpoints, peerLogins, backends, hostChecks, groupChecks: listChecksAfterGate(job, downMembers) }
 }
 
 export async function abortBeforeActivation(context: StepContext, job: StepJob, error: unknown): Promise<StepResult> {

@@ -125,8 +125,9 @@ export async function waitUntilGroupsStayHealthy(
 }
 
 function longestSoakMs({ groups }: HealthSoakRequest, finished: HealthSnapshot['finished']): number {
-  if ([...finished].some(({ endsSoak }) => endsSoak === true)) return 0
-  return Math.max(0, ...groups.flatMap((spec) => (finished.has(spec) ? [] : [spec.group.soakSeconds]))) * 1000
+  const proven = [...finished].flatMap(({ provenGroups = [] }) => provenGroups)
+  const soaked = groups.filter((spec) => !finished.has(spec) && !proven.includes(spec.group.id))
+  return Math.max(0, ...soaked.map(({ group }) => group.soakSeconds)) * 1000
 }
 
 interface HealthSnapshot {

@@ -115,7 +115,7 @@ async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow)
     for (const { host, newEndpoints } of running) session.reconnect(host, newEndpoints)
     await mapConcurrently(running, (guest) => restartFailedGuestUnits(session, guest))
 
-    const runningHostChecks = job.hostHealthChecks
+    const runningHostChecks = ready.hostChecks
       .filter(({ group }) => !stopped.includes(group.id))
       .map((spec) => omitUnitChecks(spec, idleUnits.get(spec.group.id) ?? []))
     const checks = [

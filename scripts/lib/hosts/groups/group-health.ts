@@ -47,8 +47,8 @@ export interface HealthCheckSpec {
    * no further monitoring.
    */
   isFinished?(common: GroupHealth['agreedValues'], passed?: ReadonlySet<string>): boolean
-  /** Once this check is finished, the groups that are monitored with it need no soak either. */
-  readonly endsSoak?: boolean
+  /** The groups that need no soak either, once this check is finished. */
+  readonly provenGroups?: readonly Id[]
   /** Called with each result as it arrives. */
   onResult?(health: GroupHealth): void
 }

@@ -7,13 +7,16 @@ import { systemdUnitMinUptimeSeconds } from '../../rollout/duration.ts'
 import type { ReloadedUnit } from '../../rollout/rollout.ts'
 import { unique } from '../../../../renderers/shared/collections.ts'
 import type { HostConfigBundle } from '../../bundle/rendering.ts'
-import type { HealthCheckSpec } from './group-health.ts'
+import { nullForFailure } from '../../failure.ts'
+import { runBatchedCommands } from '../probe.ts'
+import type { Session } from '../session.ts'
+import { extractAgreedValue, type HealthCheckSpec } from './group-health.ts'
 
 /**
  * Models the host as a group with one member. A unit that was started, restarted or reloaded must be up, and must not
  * restart for `systemdUnitMinUptimeSeconds`. `isFreshHost` means that nothing of the lab has run on the host yet. The unit
  * then only has to be up, because there is nothing to roll back to. Oneshot units are not monitored, and
- * those in `reloaded` only until their check passes.
+ * those in `reloaded` only until their check passes. A unit that shows that it lacks its new records is not up.
  */
 export function buildHostHealthCheckSpec(
   host: string,
@@ -26,6 +29,8 @@ export function buildHostHealthCheckSpec(
   const up = [...probes]
   for (const unit of units)
     if (!isProbedAsActive(unit, probes)) up.push(unitNotFailedProbe(unit), unitNotExitedProbe(unit))
+  for (const check of reloaded)
+    if (check.isRecordsOnly === true && units.includes(check.unit)) up.push(loadedRecordsProbe(check.unit, check.run))
   const member = { id: host, host, votes: 0, needs: [], provides: [], up }
   const soakSeconds = isFreshHost || units.length === 0 ? 0 : systemdUnitMinUptimeSeconds
   const agree = isFreshHost ? [] : units.map(sameInvocationCheck)
@@ -39,6 +44,28 @@ export function buildHostHealthCheckSpec(
       units.every(
         (unit) => passed?.has(unit) === true || common.get(sameInvocationCheck(unit).title)?.includes('Type=oneshot'),
       ),
+  }
+}
+
+/**
+ * Makes a reload check count only for the process that runs now, before the step. A daemon that crashes on the reload,
+ * and that systemd restarts, would pass it too.
+ */
+export async function bindReloadChecksToProcesses(session: Session, spec: HealthCheckSpec): Promise<HealthCheckSpec> {
+  const { group, optionalProbes = [], isFinished } = spec
+  if (optionalProbes.length === 0 || isFinished === undefined) return spec
+
+  const units = optionalProbes.map(({ title }) => title)
+  const results = await runBatchedCommands(group.id, session, units.map(systemctlShowCommand)).catch(nullForFailure)
+  const isSameProcess = (unit: string, values: ReadonlyMap<string, string>) => {
+    const check = sameInvocationCheck(unit)
+    const before = results?.[units.indexOf(unit)]
+    return before !== undefined && extractAgreedValue(check, before) === values.get(check.title)
+  }
+  return {
+    ...spec,
+    isFinished: (values, passed = new Set()) =>
+      isFinished(values, new Set([...passed].filter((unit) => isSameProcess(unit, values)))),
   }
 }
 
@@ -61,7 +88,7 @@ export function buildRestartedGuestHealthCheck(
 /** Removes what `buildHostHealthCheckSpec` has added for these units. The service's own probes stay. */
 export function omitUnitChecks(spec: HealthCheckSpec, units: readonly string[]): HealthCheckSpec {
   if (units.length === 0) return spec
-  const titles = [unitNotFailedProbe, unitNotExitedProbe, sameInvocationCheck].flatMap((build) =>
+  const titles = [unitNotFailedProbe, unitNotExitedProbe, loadedRecordsProbe, sameInvocationCheck].flatMap((build) =>
     units.map((unit) => build(unit).title),
   )
   const isKept = ({ title }: { readonly title: string }) => !titles.includes(title)
@@ -111,6 +138,11 @@ function unitNotExitedProbe(unit: string): Probe {
     quote: '^(?:ActiveState|Type)=.*',
     withinSeconds: 10,
   }
+}
+
+/** With exit code 2, or without its program, the command cannot tell, and the soak decides. */
+function loadedRecordsProbe(unit: string, run: readonly string[] = []): Probe {
+  return { title: `${unit} has loaded the new records`, run, exit: [0, 2, 126, 127], withinSeconds: 10 }
 }
 
 /** Any restart, automatic or manual, changes the invocation ID. */

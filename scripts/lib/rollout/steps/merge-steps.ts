@@ -4,7 +4,14 @@
  */
 import type { Id, HostAction } from '../../../../renderers/renderer.ts'
 import { compareStrings, unique, sumBy, unlessEmpty, omitUndefined } from '../../../../renderers/shared/collections.ts'
-import type { GroupFailureMargin, HostWrite, Rollout, Step } from '../rollout.ts'
+import {
+  endsGroupSoaks,
+  type GroupFailureMargin,
+  type HostWrite,
+  type ReloadedUnit,
+  type Rollout,
+  type Step,
+} from '../rollout.ts'
 import { canonicalJson } from '../../bundle/canonical.ts'
 import { mergeRollbackScopes } from './rollback.ts'
 
@@ -16,6 +23,8 @@ export interface MergedStep extends Omit<Step, 'service' | 'part'> {
   /** The ids of the merged steps, in order. `id` is the first. */
   readonly ids: readonly number[]
   readonly parts: readonly string[]
+  /** The groups in `whole` that need no soak once the checks in `reloaded` have passed. Absent if there are none. */
+  readonly provenGroups?: readonly Id[]
 }
 
 /** Merges the steps of a wave that write to the same single host. All other steps stay separate. */
@@ -32,7 +41,8 @@ export function listMergedStepIds({ waves }: Pick<Rollout, 'waves'>): readonly (
 /** The planner merges steps only if they interrupt the same things, so each step's margins hold for the merged step. */
 function mergeSteps(steps: readonly Step[]): MergedStep {
   const { service: _, part, ...single } = steps[0] as Step
-  if (steps.length === 1) return { ...single, ids: [single.id], parts: [part] }
+  if (steps.length === 1)
+    return { ...single, ids: [single.id], parts: [part], ...findProvenGroups(steps, single.reloaded ?? []) }
   const { reloaded: _reloaded, ...first } = single
   const union = (ids: (step: Step) => readonly Id[]) => unique(steps.flatMap(ids)).toSorted()
   const writes = steps.flatMap((step) => step.writes)
@@ -71,12 +81,21 @@ function mergeSteps(steps: readonly Step[]): MergedStep {
     gate: union(({ gate }) => gate),
     missing: union(({ missing }) => missing),
     ...omitUndefined({ repairs, mayStayDown, awaits, beside, batchGroups, reloaded: unlessEmpty(reloaded) }),
+    ...findProvenGroups(steps, reloaded),
     whole: union(({ whole }) => whole),
     completes: union(({ completes }) => completes),
     ways: steps.flatMap(({ ways }) => ways),
     ...omitUndefined({ restarts, renews, readdresses }),
     because: unique(steps.flatMap(({ because }) => because)),
   }
+}
+
+/** A group keeps its soak if any of the steps needs it. */
+function findProvenGroups(steps: readonly Step[], checks: readonly ReloadedUnit[]): Pick<MergedStep, 'provenGroups'> {
+  const isProven = ({ reloaded = [] }: Step) => reloaded.some((each) => checks.includes(each) && endsGroupSoaks(each))
+  const soaked = new Set(steps.flatMap((step) => (isProven(step) ? [] : step.whole)))
+  const proven = unique(steps.flatMap(({ whole }) => whole)).filter((id) => !soaked.has(id))
+  return omitUndefined({ provenGroups: unlessEmpty(proven) })
 }
 
 /** A unit that loses its item must free its port before the unit of a new item starts. */

@@ -8,8 +8,8 @@ import type { DraftStep } from './draft.ts'
 import { describePartActivation } from './rollback.ts'
 
 /**
- * `waves` has all steps. A canary keeps its full watch, so only the steps qualify that follow the same change on
- * another member of their group.
+ * `waves` has all steps. A change of records qualifies on every host. With any other change, a canary keeps its full
+ * watch, so only the steps qualify that follow the same change on another member of their group.
  */
 export function findReloadChecks(
   model: PlannerModel,
@@ -23,8 +23,15 @@ export function findReloadChecks(
     for (const draft of drafts) {
       const reloaded = findReloadedUnit(model, draft, byService.get(draft.service))
       if (reloaded === null) continue
-      const [group] = groupsOfMembers(model, draft.ownMembers)
-      const key = JSON.stringify([group?.id, computeChangeSignature(model, draft)])
+
+      const groups = groupsOfMembers(model, draft.ownMembers)
+      if (reloaded.isRecordsOnly === true) {
+        // A quorum may fail only after a protocol's timeout.
+        if (groups.every(({ kind }) => kind === 'pool')) checks.set(draft, reloaded)
+        continue
+      }
+
+      const key = JSON.stringify([groups[0]?.id, computeChangeSignature(model, draft)])
       const canaryWave = canaryWaves.get(key) ?? wave
       canaryWaves.set(key, canaryWave)
       if (canaryWave < wave) checks.set(draft, reloaded)
