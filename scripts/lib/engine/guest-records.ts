@@ -14,12 +14,8 @@ import { findLeftoverSettings } from '../proxmox/guests/unapplied/leftover-setti
 import { listGuestHardwareStates } from '../proxmox/guests/hardware-state.ts'
 import { learnVolumes } from '../proxmox/guests/locate-disk.ts'
 import { formatVolumeRecord } from '../hosts/state/volume-record.ts'
-import {
-  collectGuestFilesHeaders,
-  findNodeWithGuestConfig,
-  listGuestVmids,
-  summarizeGuestFiles,
-} from '../hosts/state/guest-files.ts'
+import { listGuestVmids } from '../bundle/guests/guest-vmids.ts'
+import { collectGuestFilesHeaders, findNodeWithGuestConfig, summarizeGuestFiles } from '../hosts/state/guest-files.ts'
 import { isNewer } from '../bundle/revisions/checkout.ts'
 import { readHostCommits } from '../hosts/state/host-commits.ts'
 import { mayRollBackHost } from './request.ts'

@@ -6,7 +6,7 @@ import { haResourcesPath } from '../../bundle/guests/withhold-guests.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { RolloutState } from '../../engine/step/rollout-state.ts'
 import type { OperationDescription } from '../../hosts/operations/operation.ts'
-import { listGuestVmids } from '../../hosts/state/guest-files.ts'
+import { listGuestVmids } from '../../bundle/guests/guest-vmids.ts'
 import { collectWrittenHosts } from '../step-writes.ts'
 
 export interface RunScope {

@@ -7,12 +7,8 @@ import { unshallowAdvice } from '../../bundle/revisions/git.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { findLastFailedDeployment } from '../../hosts/open-work/list.ts'
 import type { LabFacts, UndoneCommit } from '../../hosts/state/facts.ts'
-import {
-  collectGuestFilesHeaders,
-  listGuestsWithRecordedFiles,
-  listGuestVmids,
-  readGuestFiles,
-} from '../../hosts/state/guest-files.ts'
+import { listGuestVmids } from '../../bundle/guests/guest-vmids.ts'
+import { collectGuestFilesHeaders, listGuestsWithRecordedFiles, readGuestFiles } from '../../hosts/state/guest-files.ts'
 import { describeNewerHosts, readHostCommits, type HostCommitRecords } from '../../hosts/state/host-commits.ts'
 import { listUndoneCommits } from '../commit-records.ts'
 

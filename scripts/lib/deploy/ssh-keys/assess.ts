@@ -13,7 +13,7 @@ import {
 import { readListedSshKeys } from '../../bundle/listed-ssh-keys.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import type { HostFacts, LabFacts } from '../../hosts/state/facts.ts'
-import { listGuestVmids } from '../../hosts/state/guest-files.ts'
+import { listGuestVmids } from '../../bundle/guests/guest-vmids.ts'
 import { listVmidsWhere } from '../../hosts/state/guest-state.ts'
 import type { RecordedSshKey } from '../../hosts/state/ssh-key-record.ts'
 

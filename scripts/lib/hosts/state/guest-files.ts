@@ -1,6 +1,7 @@
 /** The nodes keep a summary of each guest's manifest, because a stopped guest cannot be asked for its own. */
 import type { Renderer } from '../../../../renderers/renderer.ts'
 import { isCustomPart } from '../../../../renderers/shared/model/part.ts'
+import { listGuestVmids } from '../../bundle/guests/guest-vmids.ts'
 import { listItemActions } from '../../bundle/item-actions.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { listSshRouteEndpoints } from '../../bundle/ssh-route.ts'
@@ -11,11 +12,6 @@ import { readPmxcfsFiles } from '../read-pmxcfs.ts'
 import { createQueryRunner } from '../command-runner.ts'
 import { filterValues } from '../../../../renderers/shared/collections.ts'
 import type { LabFacts } from './facts.ts'
-
-/** The VMIDs of the lab's guests on Proxmox VE, by name. */
-export function listGuestVmids({ guestOrder, guestVmids = {} }: LabRendering): ReadonlyMap<string, number> {
-  return new Map(guestOrder?.map(({ name, vmid }) => [name, vmid]) ?? Object.entries(guestVmids))
-}
 
 /** Returns the guest's node in the lab if it has answered, and otherwise another node of that cluster. */
 export function findNodeWithGuestConfig(facts: LabFacts, { way }: HostConfigBundle): string | undefined {

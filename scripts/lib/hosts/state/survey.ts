@@ -23,7 +23,8 @@ import { applyGuestRenamesToFacts } from './guest-edits.ts'
 import { emptyHostInspectionQuery, inspectHost, type HostInspectionQuery } from './inspect.ts'
 import type { HostFacts, LabFacts } from './facts.ts'
 import { findFileSerialNumber, type FileSerialNumber } from './desired-file.ts'
-import { collectGuestFilesHeaders, listGuestsWithRecordedFiles, listGuestVmids, readGuestFiles } from './guest-files.ts'
+import { listGuestVmids } from '../../bundle/guests/guest-vmids.ts'
+import { collectGuestFilesHeaders, listGuestsWithRecordedFiles, readGuestFiles } from './guest-files.ts'
 import { filesOfBundle } from './bundle-lookup.ts'
 
 export interface LabInspection {
