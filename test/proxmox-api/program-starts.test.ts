@@ -1,5 +1,5 @@
 /** Counts the programs of Proxmox VE that a command starts, because each needs over a second on a real node. On simulated hosts. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -72,6 +72,20 @@ async function listStarts(run: () => Promise<{ exit: number; printed: string }>)
   return lines.map((line) => line.replace(/ --.*/, '')).toSorted()
 }
 
+/** A test double for the Perl modules that prefetch-storages.sh loads. It answers as the simulated pvesh does. */
+const formatStorageApiDouble = (node: string) => `use JSON::PP;
+@JSON::ISA = "JSON::PP"; $INC{"JSON.pm"} = 1; $ENV{IS_NESTED} = 1;
+sub note { system "echo $_[0] ${node} >>'${shared('starts')}'" }
+sub get { decode_json(scalar qx(pvesh get /nodes/${node}/storage$_[0])) }
+sub PVE::INotify::nodename { "${node}" }
+sub PVE::RPCEnvironment::setup_default_cli_env { note("storage API of") }
+sub PVE::API2::Storage::Status::index { get("") }
+sub PVE::API2::Storage::Content::index {
+  note("backups of safe on") if $_[1]{storage} eq "safe";
+  get("/$_[1]{storage}/content --content $_[1]{content}")
+}
+1;`
+
 const queryStatus = () =>
   bench.run<Parameters<typeof runStatusCommand>[0], LabDriftStatus>(runStatusCommand, { host: [] })
 
@@ -104,7 +118,7 @@ test('an idle deployment starts none, and drift one per node for the backup stor
   )
 })
 
-test('status starts one for the guests, one per node, and one per storage that has backups', async () => {
+test('without pvestatd and the storage API, status starts one for the guests, one per node, and one per storage that has backups', async () => {
   assert.equal(await listStarts(queryStatus), [
     'pvesh get /cluster/resources',
     'pvesh get /nodes/pve1/storage',
@@ -112,6 +126,27 @@ test('status starts one for the guests, one per node, and one per storage that h
     'pvesh get /nodes/pve2/storage',
     'pvesh get /nodes/pve3/storage',
   ])
+})
+
+test('status starts only one per node if pvestatd publishes the guests, and the storage API can be loaded', async () => {
+  const { document } = await queryStatus()
+  const statuses = guests.map(
+    ({ vmid, name }) => `pve-vm-9.0/${vmid}:0:${name}:${vmid < 112 ? 'running' : 'stopped'}:0\n`,
+  )
+  const rrd = join(bench.hosts.folder('pve1'), 'etc/pve/.rrd')
+  writeFileSync(rrd, statuses.join(''))
+  const modules = nodes.map((node) => join(bench.hosts.folder(node), 'usr/share/perl5/PVE/API2/Storage'))
+  for (const [index, folder] of modules.entries()) {
+    mkdirSync(folder, { recursive: true })
+    writeFileSync(join(folder, 'Status.pm'), formatStorageApiDouble(nodes[index]!))
+  }
+
+  assert.equal(await listStarts(queryStatus), [
+    'backups of safe on pve1',
+    ...nodes.map((node) => `storage API of ${node}`),
+  ])
+  assert.equal((await queryStatus()).document, document)
+  for (const path of [rrd, ...modules]) rmSync(path, { recursive: true })
 })
 
 test('status says the same if only the programs can tell', async () => {

@@ -53,6 +53,12 @@ test('the verdict names a guest that was created by hand', async () => {
   assert.match(text, /no backup found · not in the lab\nrebuild: only the lab's.*\n.*no recent backup: 200 scratch/)
 })
 
+test('the guests and their backups are listed without pvesh', async () => {
+  await sh('chmod -x /usr/bin/pvesh')
+  const text = await status().finally(() => sh('chmod +x /usr/bin/pvesh'))
+  assert.match(text, /110 wiki +running on pve1 · backed up \d+ min ago\n.*200 scratch +stopped on pve1/)
+})
+
 test('the backups on a disabled storage are unknown', async () => {
   await sh('pvesm set safe --disable 1')
   const text = await status()

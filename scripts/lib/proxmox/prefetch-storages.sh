@@ -1,8 +1,8 @@
 # Runs on a Proxmox VE node, and answers several queries about its storages in one process. It calls the same API handlers as pvesh (pve-storage 9.1.7), but
 # loads only those of the storages.
 #
-# $1 node, $2 whose volumes to list: a VMID, "all" or "none"; then the volume IDs of images. Prints a line for each query that succeeds: the path and options
-# that pvesh would get, a tab, and the reply in JSON.
+# $1 node, $2 which volumes to list: those of a VMID, "all", "backups", "unshared-backups" or "none"; then the volume IDs of images. Prints a line for each
+# query that succeeds: the path and options that pvesh would get, a tab, and the reply in JSON.
 
 [ -f "${QUORATE_ROOT-}/usr/share/perl5/PVE/API2/Storage/Status.pm" ] || exit 0
 # shellcheck disable=SC2016 # Perl's own variables
@@ -27,7 +27,12 @@ timeout -k 2 $((60 * ${timeout_factor:-1})) perl ${QUORATE_ROOT:+"-I$QUORATE_ROO
   $storages = answer(" --enabled 1", "Status", "index", enabled => 1) if mounts() ne $mounts;
   exit if $owner eq "none";
   my ($option, %filter) = $owner eq "all" ? ("") : (" --vmid $owner", vmid => $owner);
-  for my $id (map { $_->{active} ? $_->{storage} : () } @$storages) {
+  my @listed = grep { $_->{active} } @$storages;
+  if ($owner =~ /backups$/) {
+    ($option, %filter) = (" --content backup", content => "backup");
+    @listed = grep { $_->{content} =~ /\bbackup\b/ && ($owner eq "backups" || !$_->{shared}) } @listed;
+  }
+  for my $id (map { $_->{storage} } @listed) {
     answer("/$id/content$option", "Content", "index", storage => $id, %filter);
   }
   for my $volume (@images) {

@@ -1,8 +1,10 @@
 /** Queries a node's storages, their state and their contents. */
+import pLimit from 'p-limit'
 import type { PveSection } from '../../../renderers/shared/formats/parse-pve-sections.ts'
 import { parsePveStorageCfg, isStorageOnNode } from '../../../renderers/shared/formats/parse-storage-cfg.ts'
 import { readPmxcfsFiles } from '../hosts/read-pmxcfs.ts'
 import type { HostFacts } from '../hosts/state/facts.ts'
+import { maxConcurrentHosts } from '../hosts/state/survey.ts'
 import { nullForFailure } from '../failure.ts'
 import { queryPveList, queryPveObject, type PveQueryRunner } from './pvesh.ts'
 import script from './prefetch-storages.sh'
@@ -112,26 +114,28 @@ export async function queryImageSizeBytes(commands: PveQueryRunner, node: string
 }
 
 export interface StoragePrefetch {
-  /** The VMID whose volumes are listed on every online storage. */
-  readonly volumesOf: number | 'all' | 'none'
+  /** Which volumes are listed on every online storage. A number is a VMID. */
+  readonly volumesOf: number | 'all' | 'backups' | 'unshared-backups' | 'none'
   /** The volume IDs of the images whose size is needed. */
   readonly images: readonly string[]
 }
 
 /**
  * Asks each node about all its storages in one call, because each call of pvesh needs a second or more to start. The
- * calls start on all nodes at once, and the returned runner answers the queries of this file from their replies. A query
+ * calls start at once, and the returned runner answers the queries of this file from their replies. A query
  * without a reply goes to `commands`, so every error is the one that pvesh reports.
  */
 export function prefetchStorages(
   commands: PveQueryRunner,
   nodes: ReadonlyMap<string, StoragePrefetch>,
 ): PveQueryRunner {
-  const replies = new Map([...nodes].map(([node, wanted]) => [node, queryAll(commands, node, wanted)]))
+  const limit = pLimit(maxConcurrentHosts)
+  const replies = new Map([...nodes].map(([node, wanted]) => [node, limit(queryAll, commands, node, wanted)]))
   return {
     async query(node, argv) {
       const pathAndOptions = argv.slice(2, -2).join(' ')
-      const stdout = (await replies.get(node))?.get(pathAndOptions)
+      const isAboutStorages = pathAndOptions.startsWith(`/nodes/${node}/storage`)
+      const stdout = isAboutStorages ? (await replies.get(node))?.get(pathAndOptions) : undefined
       return stdout === undefined ? await commands.query(node, argv) : { exit: 0, stdout, stderr: '' }
     },
   }

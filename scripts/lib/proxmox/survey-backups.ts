@@ -3,7 +3,7 @@ import { nullForFailure } from '../failure.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import { listBackups, type BackupCatalog, type StoredBackup } from './backups.ts'
 import type { PveQueryRunner } from './pvesh.ts'
-import { listNodeStorages, readStorageConfig } from './storages.ts'
+import { listNodeStorages, prefetchStorages, readStorageConfig, type StoragePrefetch } from './storages.ts'
 
 const typesWithFolder = ['dir', 'nfs', 'cifs', 'cephfs', 'btrfs']
 
@@ -11,6 +11,15 @@ const isEmptyScript = 'files=$(ls -A "${QUORATE_ROOT-}$1") && [ -z "$files" ]'
 
 /** Arguments: a folder, and logs in it. vzdump writes the name among the first lines (pve-container 6.1.10, qemu-server 9.2.6). */
 const printNamesScript = 'cd "${QUORATE_ROOT-}$1" && shift && grep -sHE -m 1 "^[0-9: -]+INFO: (CT|VM) Name: " -- "$@"'
+
+/** Starts what `surveyBackups` needs from these nodes, with one process on each. The first one reads the shared storages. */
+export function prefetchBackups(commands: PveQueryRunner, nodes: readonly string[]): PveQueryRunner {
+  const wanted = nodes.map((node, index): [string, StoragePrefetch] => [
+    node,
+    { volumesOf: index === 0 ? 'backups' : 'unshared-backups', images: [] },
+  ])
+  return prefetchStorages(commands, new Map(wanted))
+}
 
 /** `commands` should be cached, because the report also needs each node's list of all storages. */
 export async function surveyBackups(commands: PveQueryRunner, nodes: readonly string[]): Promise<BackupCatalog> {

@@ -40,6 +40,7 @@ import {
 import { findStoppedGuests, type InspectionWithStoppedGuests } from '../../proxmox/guests/stopped-guests.ts'
 import { cacheQueries } from '../../proxmox/pvesh.ts'
 import { queryStorageProblems } from '../../proxmox/storages.ts'
+import { prefetchBackups } from '../../proxmox/survey-backups.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import {
   findMaintenance,
@@ -170,6 +171,9 @@ export async function queryLabDriftStatus(
     const isOther = (host: string) => rendering.hosts[host]?.os === 'other'
     const others = (only.length > 0 ? only.toSorted() : Object.keys(rendering.hosts)).filter(isOther)
     const selected = only.length > 0 ? only.filter((host) => !isOther(host)) : null
+    // Listing the storages takes longest, and needs nothing from the inspection.
+    const listedNodes = (selected ?? hostsToInspect(rendering)).filter((host) => runsProxmox(rendering.hosts[host]))
+    const queries = cacheQueries(prefetchBackups(commands, probesGroups ? listedNodes.toSorted() : []))
     const all = await inspectSelectedHosts(session, rendering, selected)
     const { checkout } = history
     const deployedCommit =
@@ -194,7 +198,6 @@ export async function queryLabDriftStatus(
     const candidates = nodes.map((host) => facts.get(host) ?? { host })
     const ceph = probesGroups ? await queryCephStatus(session, candidates) : null
     const pveNodes = nodes.flatMap((host) => facts.get(host) ?? []).filter(({ pve }) => pve !== null)
-    const queries = cacheQueries(commands)
     const [{ faults, failed }, { guests, rebuild, live }, storageProblems, finalBackups, data] = await Promise.all([
       findFaults({
         session,

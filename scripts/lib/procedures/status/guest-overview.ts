@@ -10,7 +10,7 @@ import { kindOf, pmxcfsGuestPath } from '../../proxmox/guest-kinds.ts'
 import { findActiveLeavingJob } from '../../proxmox/cluster/config/leaving-jobs.ts'
 import { parsePmxcfsMembersFile } from '../../proxmox/cluster/quorum.ts'
 import { refreshGuestPower } from '../../proxmox/guest-power.ts'
-import { listClusterGuests, type GuestSummary } from '../../proxmox/guests.ts'
+import { listPublishedGuests, type PublishedGuest } from '../../proxmox/published-guests.ts'
 import { describeHaError } from '../../proxmox/ha-states.ts'
 import { findGuestBackups, selectBackupsByVmid } from '../../proxmox/backups.ts'
 import type { PveQueryRunner } from '../../proxmox/pvesh.ts'
@@ -164,7 +164,7 @@ async function findGuests(search: GuestSearch, nodes: readonly HostFacts[]): Pro
 
 async function listGuests(search: GuestSearch, node: string): Promise<readonly FoundGuest[]> {
   const { commands, guestOrder, facts, unreachable, stopped } = search
-  const listed = await listClusterGuests(commands, node)
+  const listed = await listPublishedGuests(commands, node)
   if (listed.length === 0) return []
   const [texts, byNode] = await Promise.all([
     readPmxcfsFiles(commands, node, [...listed.map(pmxcfsGuestPath), 'jobs.cfg', '.members']),
@@ -175,7 +175,7 @@ async function listGuests(search: GuestSearch, node: string): Promise<readonly F
   const { online } = parsePmxcfsMembersFile(texts.get('.members'))
   // A node outside the lab is never contacted, so only the cluster can say whether it is alive.
   const isSilent = (home: string) => unreachable.has(home) || !(facts.has(home) || online.includes(home))
-  const toState = (guest: GuestSummary): Omit<OtherGuestStatus, 'node'> => {
+  const toState = (guest: PublishedGuest): Omit<OtherGuestStatus, 'node'> => {
     const name = guestOrder.find(({ vmid }) => vmid === guest.vmid)?.name ?? ''
     if (stopped.get(name)?.node === guest.node) return { state: 'stopped' }
     // The cluster's list keeps a dead node's guests running for five minutes (pmxcfs 9.1.6).

@@ -3,7 +3,7 @@ import { runsProxmox, type PerHost } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { asFailure, FailureError } from '../../failure.ts'
 import type { HostCommandRunner } from '../../hosts/command-runner.ts'
-import { listClusterGuests, type GuestSummary } from '../guests.ts'
+import { listPublishedGuests, type PublishedGuest } from '../published-guests.ts'
 import { refreshGuestPower, type GuestPower } from '../guest-power.ts'
 
 export interface OtherGuestStatus {
@@ -35,10 +35,10 @@ export async function queryOtherGuestStatus(
   names: readonly string[],
   table: readonly GuestState[],
 ): Promise<PerHost<OtherGuestStatus>> {
-  const replies = new Map<string, Promise<readonly GuestSummary[] | FailureError>>()
+  const replies = new Map<string, Promise<readonly PublishedGuest[] | FailureError>>()
   const vmids = names.map((name) => hosts[name]?.vmid)
   const listGuests = async (node: string) => {
-    const guests = (await listClusterGuests(commands, node)).filter(({ vmid }) => vmids.includes(vmid))
+    const guests = (await listPublishedGuests(commands, node)).filter(({ vmid }) => vmids.includes(vmid))
     return await refreshGuestPower(commands, node, guests)
   }
   const askNode = async (node: string, name: string): Promise<OtherGuestStatus | { readonly movedTo: string }> => {

@@ -8,12 +8,12 @@ const isolated = '--onboot 0 --protection 0 --tags restored --bwlimit 1024000'
 const withoutModules = 'it has no Perl modules, so quorate asks pvesh'
 
 /** Prints each query that the script has answered, and whether pvesh gives the same reply, apart from order and usage. */
-const comparePrefetch = `normalize() {
+const comparePrefetch = (args: string) => `normalize() {
     perl -MJSON -0777 -ne 'my $reply = decode_json($_); print sort map {
       delete @$_{qw(avail used used_fraction)}; $_->{content} = [sort split /,/, $_->{content}]; to_json($_, { canonical => 1 })
     } ref $reply eq "ARRAY" ? @$reply : $reply'
   }
-  echo ${Buffer.from(prefetchScript.text).toString('base64')} | base64 -d | sh -s pve1 301 "$image" | LC_ALL=C sort |
+  echo ${Buffer.from(prefetchScript.text).toString('base64')} | base64 -d | sh -s pve1 ${args} | LC_ALL=C sort |
   while IFS='\t' read -r query reply; do
     expected=$(pvesh get $query ${json} </dev/null | normalize)
     if [ "$(printf %s "$reply" | normalize)" = "\${expected:-nothing}" ]; then echo "same $query"; else echo "$query: $reply, not $expected"; fi
@@ -93,8 +93,19 @@ export const storage: ContractSection = {
       title: 'the API handlers, called in one process, answer as pvesh does for every online storage',
       call: `pvesh get /nodes/pve1/storage --enabled 1 ${json}`,
       effect: [
-        comparePrefetch,
+        comparePrefetch('301 "$image"'),
         /^same \S+ --enabled 1\nsame \S+disks\/content --vmid 301\nsame \S+local\/content --vmid 301\nsame \S+qcow2\n$/,
+      ],
+      doubles: [],
+      except: { simulated: withoutModules, rehearsal: withoutModules },
+    },
+    {
+      title: 'the API handlers list the backups as pvesh does',
+      given: 'mkdir -p /var/lib/vz/dump; echo data >/var/lib/vz/dump/vzdump-qemu-301-2026_01_02-03_04_05.vma',
+      call: `pvesh get /nodes/pve1/storage --enabled 1 ${json}`,
+      effect: [
+        `${comparePrefetch('backups')}; rm /var/lib/vz/dump/vzdump-qemu-301-2026_01_02-03_04_05.vma`,
+        /^same \S+ --enabled 1\n(?:same .*\n)*same \S+local\/content --content backup\n(?:same .*\n)*$/,
       ],
       doubles: [],
       except: { simulated: withoutModules, rehearsal: withoutModules },
