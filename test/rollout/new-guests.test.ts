@@ -21,13 +21,15 @@ const reservation = `services/dnsmasq.yaml: { reservations: { cam: { ${mac}, add
 const guest = (nic: string) =>
   `guests/cam.yaml: { type: lxc, vmid: 101, node: n1, addresses: { lan: ${nic} }, create: {} }`
 
-function planWaves(before: readonly string[], added: readonly string[]) {
+function planChange(before: readonly string[], added: readonly string[]) {
   const old = renderLabValues(buildSmallLab(...base, ...before))
   const next = renderLabValues(buildSmallLab(...base, ...before, ...added))
   const result = planRollout(old, next, listRenderedFileChanges(old, next), renderers, { last: [] })
   if (result.kind !== 'rollout') throw new Error(JSON.stringify(result))
-  return result.rollout.waves
+  return result.rollout
 }
+
+const planWaves = (before: readonly string[], added: readonly string[]) => planChange(before, added).waves
 
 /** Returns the services that run in earlier waves than the guest's first step. */
 function listEarlierServices(before: readonly string[], added: readonly string[]): readonly string[] {
@@ -88,6 +90,50 @@ test('a new node with a new guest joins the cluster before it starts corosync', 
   const steps = planWaves([cluster, firewall], [node, guest('10.9.0.21'), 'guests/cam.yaml: { node: n4 }']).flat()
   const parts = steps.filter(({ service }) => service !== 'resolver').map(({ part }) => part)
   assert.equal([...new Set(parts)], ['corosync', 'corosync.unit', 'firewall.open', 'firewall.shut'])
+})
+
+const hostsFile = 'services/hosts.yaml: { network: lan }'
+
+/** Each step of the first wave, as "part@host". */
+function listFirstSteps(before: readonly string[], added: readonly string[]): readonly string[] {
+  return planWaves(before, added)[0]!.map((step) => `${step.part}@${writtenHosts(step).join()}`)
+}
+
+test("the other hosts learn a guest's name while it is created for its firewall", () => {
+  const first = listFirstSteps([dnsmasq, firewall, hostsFile], [guest('10.9.0.21')])
+  assert.equal(first.toSorted(), ['dnsmasq@web', 'firewall.open@cam', 'hosts@n1', 'hosts@n2', 'hosts@n3', 'hosts@web'])
+})
+
+test('they wait for a guest that is a server', () => {
+  const server = 'services/dnsmasq.yaml: { servers: { cam: {} } }'
+  const waves = planWaves([dnsmasq, firewall, hostsFile], [guest('10.9.0.21'), server])
+  const findWave = (part: string) => waves.findIndex((wave) => wave.some((step) => step.part === part))
+  assert.ok(findWave('firewall.open') < findWave('hosts'))
+})
+
+/** The services that the creation of a guest without files waits for, or undefined if it follows all steps. */
+function listAwaitedServices(before: readonly string[], added: readonly string[]): readonly string[] | undefined {
+  const { waves, makes } = planChange([...before, 'services/resolver.yaml: null'], added)
+  const steps = waves.flat()
+  assert.ok(steps.length > 0 && !steps.flatMap(writtenHosts).includes('cam'))
+  return makes?.[0]?.startsAfter?.map((id) => steps.find((step) => step.id === id)!.service)
+}
+
+test('a guest without files is created beside the steps that it does not need', () => {
+  assert.equal(listAwaitedServices([dnsmasq], [guest('10.9.0.21')]), [])
+})
+
+test('its creation waits for a reservation, a storage, a command on its node and a risky step', () => {
+  const needed = [
+    [reservation, guest(`{ dhcp: true, address: 10.9.0.21, ${mac} }`)],
+    ['services/proxmox.yaml: { storage: { more: { dir: /srv/more, content: [rootdir] } } }'],
+    [
+      'services/custom.yaml: { image: { hosts: [n1], layer: monitoring, packages: [wget], onChange: [{ run: [fetch-image] }] } }',
+    ],
+    ['services/sysctl.yaml: { values: { nodes: { vm.swappiness: 10 } } }'],
+  ]
+  for (const added of needed)
+    assert.is(listAwaitedServices([dnsmasq], [guest('10.9.0.21'), ...added]), undefined, added[0])
 })
 
 test.run()

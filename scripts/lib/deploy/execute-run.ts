@@ -3,7 +3,7 @@ import { parseApplicationPartId } from '../../../renderers/shared/model/applicat
 import { findBundlePart } from '../hosts/state/bundle-lookup.ts'
 import { asFailure } from '../failure.ts'
 import type { MergedStep } from '../rollout/steps/merge-steps.ts'
-import type { OperationTiming } from '../hosts/operations/operation.ts'
+import { selectStartable, type OperationTiming } from '../hosts/operations/operation.ts'
 import type { Breakage, RunFailure } from '../engine/outcome.ts'
 import { rollBackConfirmedSteps } from '../engine/after-failure/roll-back-earlier-steps.ts'
 import { exitInfoForPendingManualSteps, type RolloutFailure } from '../engine/exit-code.ts'
@@ -70,6 +70,7 @@ export async function executePlan(
   await watch.recordBaseline({ state: planned, operations })
   const context = await runner.run(selectOperations(operations, 'before-rollout'), { run, state: planned })
   const wrapStep = createDependantsWrapper(context)
+  const isConfirmed = (id: number) => run.progress.stepResults.get(id)?.kind === 'confirmed'
   const beforeStep = async (step: MergedStep) => {
     await refuseStepClosingUsedPorts(run, planned, step)
     const needed = selectOperations(operations, 'before-step').filter(
@@ -77,7 +78,10 @@ export async function executePlan(
         step.ids.some((id) => operation.steps?.includes(id)) ||
         (operation.blocksAllSteps === true && runner.hasStarted(operation)),
     )
-    const prepared = await runner.run(needed, context)
+    // The step's own operations go first into their queues.
+    const preparing = runner.run(needed, context)
+    for (const operation of selectStartable(operations, isConfirmed)) runner.startAhead(operation, context)
+    const prepared = await preparing
     await refuseStepWithMissingPaths(run, planned, step)
     return prepared.state
   }
@@ -93,7 +97,9 @@ export async function executePlan(
   }
 
   const isolation = await loadIsolation(context, watch)
-  const failed = await executeRollout(run, context.state, beforeStep, wrapStep, isolation)
+  const failed = await executeRollout(run, context.state, beforeStep, wrapStep, isolation).finally(() =>
+    runner.settle(),
+  )
   if (failed !== null) return await rollBack(failed)
 
   const state = isolation?.omitHeldParts(planned) ?? planned

@@ -3,6 +3,7 @@
  * none of the newly needed packages. Pure.
  */
 import { setDifference } from '../../../renderers/renderer.ts'
+import { omitUndefined } from '../../../renderers/shared/collections.ts'
 import { isImageUpdate } from '../../../renderers/shared/model/application-updates.ts'
 import { listApplications } from '../bundle/item-projects.ts'
 import type { BaseRevisionComparison } from '../bundle/revisions/compare-with-base.ts'
@@ -111,7 +112,7 @@ function predictCreations({ after }: Sides, { makes = [], waves }: Rollout): rea
   const findNeededGuests = createNeededGuestLookup(guests)
   const needs = waves.flat().flatMap(({ id, writes }) => findNeededGuests(writes).map((guest) => ({ id, guest })))
   const stepsByGuest = Map.groupBy(needs, ({ guest }) => guest)
-  const created = new Set(makes.map(({ host }) => host))
+  const created = new Map(makes.map(({ host, startsAfter }) => [host, omitUndefined({ startsAfter })]))
   return guestOrder.flatMap(({ name }) => {
     const guest = guests[name]
     if (guest === undefined || !created.has(name)) return []
@@ -120,6 +121,7 @@ function predictCreations({ after }: Sides, { makes = [], waves }: Rollout): rea
       kind: 'create-guest',
       subject: name,
       ...(steps === undefined ? { when: 'after-rollout' } : { when: 'before-step', steps }),
+      ...created.get(name),
       needs: (guest.after ?? []).map((subject) => operationId({ kind: 'create-guest', subject })),
       queue: `guests of ${guest.node}`,
       duration: estimateGuestCreation(after, name, guest, false),

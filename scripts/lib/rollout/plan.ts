@@ -11,6 +11,7 @@ import {
 import type { FileChange } from '../bundle/compare.ts'
 import type { LabRendering } from '../bundle/rendering.ts'
 import { orderApplications } from './ordering/applications/order.ts'
+import { scheduleCreations } from './ordering/creation-overlap.ts'
 import { findSafeStepOrder } from './ordering/find-safe-order.ts'
 import { displaceContainers } from './steps/displaced-containers.ts'
 import { draftRolloutStepsForService, type DraftStep, type PlannedTransition } from './steps/draft.ts'
@@ -85,13 +86,13 @@ export function planRollout(
   const phases = assignRetryPhases(model, byRisk, precedence, options)
   const defaultOrder = byRisk.toSorted((a, b) => (phases.get(a) ?? 0) - (phases.get(b) ?? 0))
   const order = findSafeStepOrder(model, defaultOrder, precedence, options) ?? defaultOrder
-  const packed = buildWaves(model, order, phases, options, applications.locks)
+  const packed = buildWaves(model, order, phases, renderers, options, applications)
   const finalized = finalizeDraftRolloutSteps(model, packed, renderers, options, applications.explain)
   if (finalized.refusals.length > 0) return refusedPlan(finalized.refusals)
 
   const completed = isRollback ? finalized.waves : stopUnusedUnits(finalized.waves, before, target, options.unitOrigins)
   const waves = addRollbackScopes(displaceContainers(model, completed), { before, after }, renderers)
-  const makes = unlessEmpty(Object.entries(guests).map(([host, { title }]) => ({ host, what: title })))
+  const makes = unlessEmpty(scheduleCreations(model, packed.waves, guests))
   const content = omitUndefined({ format: 1, lab: after.lab, waves, byHand: unlessEmpty(byHand), makes })
   // A destruction may have no step, but --reviewed must not accept one that the review has not seen.
   const digest = sha256OfCanonicalJson(omitUndefined({ ...content, guestsToDestroy: after.guestsToDestroy }))

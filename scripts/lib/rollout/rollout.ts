@@ -67,6 +67,8 @@ export interface GuestToCreate {
   readonly host: string
   /** For example "container 110 on pve1: 8 GiB on local-lvm, 512 MiB of memory, from debian-13-standard". */
   readonly what: string
+  /** The steps after which the creation can start. Absent if it starts with the guest's first step, or after the last step. */
+  readonly startsAfter?: readonly number[]
 }
 
 export interface RolloutManualTask {

@@ -1,4 +1,7 @@
-/** Creates each new guest just before the first step that writes to it, or after the rollout if it has no step. */
+/**
+ * Creates each new guest before the first step that writes to it, or after the rollout if it has no step. The creation
+ * starts earlier if the plan says so.
+ */
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import { FailureError, nothingChangedMessage, refused, reworded, asFailure } from '../../failure.ts'
 import { createNeededGuestLookup } from '../../rollout/steps/new-guests.ts'
@@ -70,13 +73,19 @@ export const newGuests: OperationKind = {
     const retries = planPackageRetries(input)
     const positions = new Map(state.target.guestOrder?.map(({ name }, index) => [name, index]))
     const ordered = missing.toSorted((a, b) => (positions.get(a.host) ?? 0) - (positions.get(b.host) ?? 0))
+    // These prepare the nodes for a creation, or free an address.
+    const isPrepared = earlier.every(({ when }) => when === 'first' || when === 'before-rollout')
+    const starts = new Map(state.rollout.makes?.map(({ host, startsAfter }) => [host, startsAfter]))
     return ordered.map((each) => {
       const steps = needs.filter(({ guests }) => guests.includes(each.host)).map(({ id }) => id)
       const mayBeOutdated =
         mayChangeStorages(state, listEarlierSteps(state, steps)) || earlier.some(({ isRoutine }) => isRoutine !== true)
       const queries = mayBeOutdated ? null : checked
       const creation = planCreation(state, { ...each, steps, queries, arePackagesRetried: retries.has(each.host) })
-      return run.createEmpty?.includes(each.host) === true ? protectEarlierBackups(state, each, creation) : creation
+      if (run.createEmpty?.includes(each.host) === true) return protectEarlierBackups(state, each, creation)
+
+      const startsAfter = isPrepared ? starts.get(each.host) : undefined
+      return startsAfter === undefined ? creation : { ...creation, startsAfter }
     })
   },
 

@@ -12,11 +12,11 @@ import { addRebootToStepSeconds } from '../../rollout/duration.ts'
 import type { GuestCreationPlan } from '../../../../renderers/renderer.ts'
 import type { LabRendering } from '../../bundle/rendering.ts'
 import { findStorageDependants } from '../../bundle/guests/storage-dependants.ts'
-import { operationId, type OperationDescription, type OperationTiming } from './operation.ts'
+import { operationId, selectStartable, type OperationDescription, type OperationTiming } from './operation.ts'
 
 export type TimedOperation = Pick<
   OperationDescription,
-  'kind' | 'subject' | 'when' | 'steps' | 'needs' | 'queue' | 'duration'
+  'kind' | 'subject' | 'when' | 'steps' | 'startsAfter' | 'needs' | 'queue' | 'duration'
 >
 
 /** Follows the order of runner.ts and deploy/execute-run.ts. Parallel work counts once. Nothing is assumed to fail. */
@@ -31,7 +31,15 @@ export function estimateRunDuration(
   const runStep = (step: Step, start: number) =>
     run(after(step), run(before(step), start) + addRebootToStepSeconds(step))
   let time = run(select('before-rollout'), run(select('first'), 0))
-  for (const wave of waves) time = wave.reduce((end, step) => Math.max(end, runStep(step, time)), time)
+  const confirmed = new Set<number>()
+  for (const wave of waves) {
+    run(
+      selectStartable(operations, (id) => confirmed.has(id)),
+      time,
+    )
+    time = wave.reduce((end, step) => Math.max(end, runStep(step, time)), time)
+    for (const { id } of wave) confirmed.add(id)
+  }
   return { ...addDurations(operations.map(({ duration }) => duration)), seconds: run(select('after-rollout'), time) }
 }
 

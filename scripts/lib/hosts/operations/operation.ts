@@ -30,6 +30,8 @@ export interface OperationDescription {
   readonly when: OperationTiming
   /** For "before-step": it runs before the first of these steps. For "after-step": it runs after them. */
   readonly steps?: readonly number[]
+  /** It may start before its time, as soon as these steps are confirmed. The other steps go on meanwhile. */
+  readonly startsAfter?: readonly number[]
   /** The IDs of earlier operations that must finish first. */
   readonly needs?: readonly string[]
   /** The hosts that are down while it runs. */
@@ -80,7 +82,7 @@ export type OperationEffect<Context> =
 
 export interface OperationRecord extends OperationDescription {
   readonly status: 'not-started' | 'nothing-to-do' | 'done' | 'failed'
-  /** What a failed operation has left, if it ran before a step. The failure itself then describes only that step. */
+  /** What a failed operation has left, if it ran before or beside a step. The failure may describe only that step. */
   readonly leftState?: string
   /** Set if the operation has failed without ending the run. */
   readonly isTolerated?: true
@@ -96,6 +98,14 @@ export interface DestroyedGuest {
 
 export function operationId({ kind, subject }: Pick<OperationDescription, 'kind' | 'subject'>): string {
   return `${kind}:${subject}`
+}
+
+/** The operations that may start ahead of their time by now. */
+export function selectStartable<T extends Pick<OperationDescription, 'startsAfter'>>(
+  operations: readonly T[],
+  isConfirmed: (step: number) => boolean,
+): readonly T[] {
+  return operations.filter(({ startsAfter }) => startsAfter?.every(isConfirmed) === true)
 }
 
 /** Whether the hosts differ from before the run, even if every step is rolled back. */
@@ -122,7 +132,7 @@ export function describeStateAfterFailure(
 ): string {
   const lasting = describeLastingChanges(records)
   const parts = [local === nothingChangedMessage ? describeProgress(records, hasConfirmedSteps) : local]
-  for (const { subject, leftState } of records) if (leftState !== undefined) parts.push(`${subject}: ${leftState}`)
+  for (const { subject, leftState = local } of records) if (leftState !== local) parts.push(`${subject}: ${leftState}`)
   if (lasting !== '') parts.push(`done by this run and not undone: ${lasting}`)
   return parts.join('; ')
 }

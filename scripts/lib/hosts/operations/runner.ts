@@ -18,6 +18,10 @@ export interface OperationRunner {
    * Throws the first failure, after the running operations have ended.
    */
   run<Context>(operations: readonly Operation<Context>[], context: Context): Promise<Context>
+  /** Starts an operation without waiting for it. `run` then returns its effect, or throws its failure. */
+  startAhead<Context>(operation: Operation<Context>, context: Context): void
+  /** Waits until no operation is running. Never throws. */
+  settle(): Promise<void>
   hasStarted(operation: OperationDescription): boolean
   /** Why confirmed steps can no longer be rolled back, or null. */
   rollbackBlocker(): string | null
@@ -52,7 +56,8 @@ export function createOperationRunner(beforeStart?: (operation: OperationDescrip
     } catch (error) {
       errors.push(error)
       const leftState = error instanceof FailureError ? error.failure.now : nothingChangedMessage
-      const hasLeftState = operation.when === 'before-step' && leftState !== nothingChangedMessage
+      const isAmongSteps = operation.when === 'before-step' || operation.startsAfter !== undefined
+      const hasLeftState = isAmongSteps && leftState !== nothingChangedMessage
       records.set(id, { ...operation, status: 'failed', ...(hasLeftState && { leftState }) })
       throw error
     }
@@ -84,6 +89,10 @@ export function createOperationRunner(beforeStart?: (operation: OperationDescrip
           if (typeof effect !== 'string') current = effect.update?.(current) ?? current
       }
       return current
+    },
+    startAhead: (operation, context) => void start(operation, context).catch(() => {}),
+    async settle() {
+      await Promise.allSettled(started.values())
     },
     hasStarted: (operation) => started.has(operationId(operation)),
     rollbackBlocker: () => blocker,

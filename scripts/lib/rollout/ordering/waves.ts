@@ -13,7 +13,7 @@ import { isLowRiskStep } from '../safety/step-risk.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import { findSshAccessChanges } from '../safety/ssh-access.ts'
 import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
-import type { Group } from '../../../../renderers/renderer.ts'
+import type { Group, Renderer } from '../../../../renderers/renderer.ts'
 import type { SshAccessChange } from '../rollout.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import { batchGuestSteps, type BatchMembership } from './batches.ts'
@@ -21,6 +21,9 @@ import { computeIndependentHostCells } from './cells.ts'
 import { canaryOrderingLocks } from './canary.ts'
 import { addressOrderingLocks } from './address-changes.ts'
 import { orderGuestSettings } from './guest-settings.ts'
+import { overlapFirstGuestSteps } from './creation-overlap.ts'
+import type { ApplicationOrder } from './applications/order.ts'
+import { shareSoaks } from './shared-soak.ts'
 
 export interface DraftWaves {
   readonly waves: readonly (readonly DraftStep[])[]
@@ -33,8 +36,9 @@ export function buildWaves(
   model: PlannerModel,
   safeOrder: readonly DraftStep[],
   retryPhases: ReadonlyMap<DraftStep, number>,
+  renderers: readonly Renderer[],
   options: PlannerOptions,
-  applicationLocks: LockLookup,
+  { rules, locks: applicationLocks }: Pick<ApplicationOrder, 'rules' | 'locks'>,
 ): DraftWaves {
   const cells = computeIndependentHostCells(model)
   const relatedGuestLocks = relatedGuestOrderingLocks(model)
@@ -45,13 +49,16 @@ export function buildWaves(
   const addressLocks = addressOrderingLocks(model, ordered)
   const settingsLocks = orderGuestSettings(model, ordered).locks
   const prerequisites = createNewGuestPrerequisiteLookup(model)
+  const relaxForSoak = shareSoaks(model, ordered, rules)
+  const relaxForCreation = overlapFirstGuestSteps(model, ordered, renderers)
   const claims = new Map<DraftStep, StepLocks>()
   for (const draft of ordered) {
     const touched = accessChanges.get(draft) ?? []
     const mode = rolloutStepMergeKey(model, draft, touched.length > 0)
     const own = computeStepResourceLocks(model, cells, draft, mode, prerequisites(draft))
+    const relaxed = relaxForCreation(relaxForSoak(own, draft), draft)
     const locks = new Map([
-      ...relaxLocksForBatch(own, draft, batchByStep.get(draft)),
+      ...relaxLocksForBatch(relaxed, draft, batchByStep.get(draft)),
       ...newQuorumLocks(draft),
       ...canaryLocks(draft),
       ...relatedGuestLocks(draft),

@@ -64,6 +64,13 @@ export function computeStepResourceLocks(
   return claims
 }
 
+/** Lets a step that only opens access share a wave with the steps that interrupt nothing. */
+export function rankAsHarmless(claims: StepLocks): StepLocks {
+  const relaxed = new Map(claims).set('who comes in', 'stays')
+  for (const key of claims.keys()) if (key.startsWith('cell ')) relaxed.set(key, 'interrupts nothing')
+  return relaxed
+}
+
 /** The hosts that the step writes to, and those of the members in `down`. Sorted. */
 export function stepAffectedHosts(model: PlannerModel, draft: DraftStep, down: ReadonlySet<Id>): readonly string[] {
   const members = [...model.index.members(down)].filter((member) => down.has(member.id))

@@ -1,4 +1,4 @@
-/** Handles the guests that a rollout adds. A deployment creates each one just before its first step. */
+/** Handles the guests that a rollout adds. A deployment creates each one before its first step. */
 import type { Id, GuestCreationPlan, PerHost } from '../../../../renderers/renderer.ts'
 import { parseGuestConfigPath } from '../../../../renderers/shared/guests/config-path.ts'
 import { interfacesMemberId } from '../../../../renderers/shared/network/option-bridges.ts'
@@ -56,29 +56,14 @@ export function createNeededGuestLookup(
  * create the folders which it uses.
  */
 export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: DraftStep) => ReadonlySet<Id> {
-  const { before, after } = model
-  const newGuests = findNewGuests(before.rendering, after.rendering)
-  const newBridges = new Map(
-    (after.rendering.guestBridges ?? [])
-      .filter((bridge) => isBridgeAdded(before.rendering.hosts, after.rendering.hosts, bridge))
-      .map(({ node }) => [node, new Set([interfacesMemberId(node)])]),
-  )
-  const routing = listNewRoutingParts(model, Object.keys(newGuests))
-  const renderings = { before: before.rendering, after: after.rendering }
-  const toIds = (parts: readonly PartOnHost[]) =>
-    parts.flatMap(({ host, part }) => unlessEmpty(partMemberIds(model, host, part)) ?? partId(host, part))
-  const prerequisites = new Map(
-    Object.entries(newGuests).map(([name, { needs, node, dhcpNetworks = [] }]) => {
-      const attachments = after.groups.get(`guest@${name}`)?.members.map(({ id }) => id) ?? []
-      const dhcp = dhcpNetworks.flatMap((network) => listDhcpServers(model, network, name))
-      const onNode = [...(newBridges.get(node) ?? []), ...toIds(listBindMountProviders(renderings, name))]
-      return [name, new Set([...attachments, ...needs, ...onNode, ...routing, ...dhcp])] as const
-    }),
-  )
+  const renderings = { before: model.before.rendering, after: model.after.rendering }
+  const newGuests = findNewGuests(renderings.before, renderings.after)
+  const newBridges = mapNewBridges(model)
+  const prerequisites = mapGuestPrerequisites(model, newGuests)
   const requiredGuests = createNeededGuestLookup(newGuests)
   return (draft) => {
     const { writes } = draft
-    const own = [...listLeasePrerequisites(model, draft), ...toIds(listFolderProviders(renderings, draft))]
+    const own = [...listLeasePrerequisites(model, draft), ...toIds(model, listFolderProviders(renderings, draft))]
     const changed = newBridges.size === 0 ? [] : writes.flatMap(({ changes }) => changes)
     const [first = none, ...more] = [
       ...requiredGuests(writes).flatMap((guest) => prerequisites.get(guest) ?? []),
@@ -90,6 +75,37 @@ export function createNewGuestPrerequisiteLookup(model: PlannerModel): (draft: D
 }
 
 const none: ReadonlySet<Id> = new Set()
+
+/** What must be deployed before each of the `guests` is created. */
+export function mapGuestPrerequisites(
+  model: PlannerModel,
+  guests: PerHost<GuestCreationPlan>,
+): ReadonlyMap<string, ReadonlySet<Id>> {
+  const { before, after } = model
+  const newBridges = mapNewBridges(model)
+  const routing = listNewRoutingParts(model, Object.keys(guests))
+  const renderings = { before: before.rendering, after: after.rendering }
+  return new Map(
+    Object.entries(guests).map(([name, { needs, node, dhcpNetworks = [] }]) => {
+      const attachments = after.groups.get(`guest@${name}`)?.members.map(({ id }) => id) ?? []
+      const dhcp = dhcpNetworks.flatMap((network) => listDhcpServers(model, network, name))
+      const onNode = [...(newBridges.get(node) ?? []), ...toIds(model, listBindMountProviders(renderings, name))]
+      return [name, new Set([...attachments, ...needs, ...onNode, ...routing, ...dhcp])] as const
+    }),
+  )
+}
+
+/** Maps each node that gets a new bridge to the member that provides it. */
+function mapNewBridges({ before, after }: PlannerModel): ReadonlyMap<string, ReadonlySet<Id>> {
+  const added = (after.rendering.guestBridges ?? []).filter((bridge) =>
+    isBridgeAdded(before.rendering.hosts, after.rendering.hosts, bridge),
+  )
+  return new Map(added.map(({ node }) => [node, new Set([interfacesMemberId(node)])]))
+}
+
+function toIds(model: PlannerModel, parts: readonly PartOnHost[]): readonly Id[] {
+  return parts.flatMap(({ host, part }) => unlessEmpty(partMemberIds(model, host, part)) ?? partId(host, part))
+}
 
 /** The prerequisites that a step can fulfil. A part that defines no group member has an ID of its own. */
 export function listFulfilledIds({ ownMembers, part, writes }: DraftStep): readonly Id[] {
