@@ -19,6 +19,7 @@ const foreignMessages = [
   'scripts/lib/bundle/revisions/git.ts',
   'scripts/lib/review/github/github-api.ts',
   'scripts/lib/ssh/connection.ts',
+  'scripts/lib/ssh/ssh-library.ts',
 ]
 
 /**

@@ -2,7 +2,6 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
-import type { Duplex } from 'node:stream'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runDeployment } from '../../scripts/lib/deploy/deploy.ts'
@@ -174,33 +173,6 @@ real('a guest is reached through a node', async ({ lab }: { lab: BenchmarkSshSer
   assert.is(stdout, lab.root('n2'))
   remote.close()
 })
-
-real(
-  'uploads share one second connection, which is opened on demand and fails independently of the first',
-  async ({ lab }: { lab: BenchmarkSshServers }) => {
-    const way = ways['n1']
-    if (way === undefined) throw new Error('n1 has no SSH route')
-    const sockets: Duplex[] = []
-    const dial = async (address: string, port: number) => {
-      const socket = await lab.dial(address, port)
-      sockets.push(socket)
-      return socket
-    }
-    const remote = await createSshConnector(options(lab, { dial }))('n1', way)
-    await remote.exec('true', '', 5000)
-    assert.is(sockets.length, 1)
-    const file = (name: string) => ({ path: join(lab.root('n1'), 'run', name), content: Buffer.from(name) })
-    await remote.put([file('first')], 5000)
-    await remote.put([file('second'), file('third')], 5000)
-    assert.is(sockets.length, 2)
-    sockets[1]?.destroy()
-    const { message } = await expectFailure(remote.put([file('fourth')], 5000))
-    assert.match(message, 'the upload was interrupted')
-    assert.is((await remote.exec('echo here', '', 5000)).stdout, 'here\n')
-    remote.close()
-    assert.ok(sockets.every(({ destroyed }) => destroyed))
-  },
-)
 
 real(
   'an upload does not overwrite a file, and the state folder has mode 0700',

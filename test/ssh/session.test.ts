@@ -75,7 +75,7 @@ test('the number of idle connections is limited, except for nodes that hold the 
   session.close()
 })
 
-test('the upload connection is opened when a generation is opened, and not before', async () => {
+test('SFTP is started when a generation is opened, and not before', async () => {
   const begun: string[] = []
   const connect: SshHostConnector = () =>
     Promise.resolve({

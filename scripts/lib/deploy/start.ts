@@ -7,6 +7,7 @@ import { dedupeFilesSharedByPmxcfs } from '../hosts/state/pmxcfs-sharing.ts'
 import { describePendingGuestChanges } from '../hosts/state/guest-options.ts'
 import { findSelectedUnitBootProblems } from '../hosts/state/boot-units.ts'
 import { forgetReason, isLeftOut, isLeftOutByRequest, listLeftOutHosts } from '../engine/left-out.ts'
+import { isHostManifestUpToDate } from '../engine/host-records.ts'
 import type { LockedRun, DeploymentRun } from '../engine/run.ts'
 import {
   hostReadinessChecks,
@@ -71,6 +72,9 @@ function reportHostStates({ apply, report, target }: DeploymentRun, hosts: reado
 export async function withLockedRun<T>(run: DeploymentRun, work: (run: LockedRun) => Promise<T>): Promise<T> {
   const { facts: known } = run.progress
   refuseFullDisks(known, run.target, listHostsNeededToStart(run, known))
+  // These hosts get at least a new manifest, and SFTP can start while the lease is taken.
+  for (const [host, fact] of known)
+    if (!isHostManifestUpToDate(fact, run.target.hosts[host])) run.session.prepareUploads(host)
 
   const inspectHosts = () => inspectAndCheckHosts(run, 'again', uncollectedChecks)
   const inspect = async () => ({ facts: await inspectHosts() })

@@ -3,7 +3,8 @@ import { asFailure, type FailureError } from '../failure.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import type { Clock } from '../clock.ts'
 import type { SshHostConnector, RemoteHostConnection, SftpFileUpload } from '../ssh/remote.ts'
-import { probeSftp } from '../ssh/connection.ts'
+import { probeSftp, withTimeout } from '../ssh/connection.ts'
+import { createJumpPool } from '../ssh/jump-pool.ts'
 import type { OrderedSshRoute } from '../ssh/routes.ts'
 import { callHostScript } from './script-call.ts'
 import { sendRawHostScriptCall, type RawCallSender } from './protocol/call.ts'
@@ -11,6 +12,8 @@ import { sendRawHostScriptCall, type RawCallSender } from './protocol/call.ts'
 /** The functions in client/ send the calls. */
 export interface Session extends RawCallSender {
   put(host: string, files: readonly SftpFileUpload[], ms: number): Promise<void>
+  /** Starts SFTP in the background, if the host is connected. */
+  prepareUploads(host: string): void
   /** The public keys that this run may log in with, in authorized_keys encoding. */
   loginKeys(host: string): Promise<readonly string[]>
   /**
@@ -19,15 +22,19 @@ export interface Session extends RawCallSender {
    */
   checkLoginShell?(host: string): Promise<void>
   /**
-   * Makes the next call open a new connection. Calls in progress finish on the old one. The endpoints in `first` are
-   * tried before all others.
+   * Makes the next call open a new connection. For a guest, that includes a new connection to its node. Calls in
+   * progress finish on the old one. The endpoints in `first` are tried before all others.
    */
   reconnect(host: string, first?: readonly SshEndpoint[]): void
   /**
    * Logs in through this endpoint only, on a new connection that is closed again. Returns the error, or null on
    * success.
    */
-  testLogin(host: string, endpoint: SshEndpoint): Promise<FailureError | null>
+  readonly testLogin: (host: string, endpoint: SshEndpoint) => Promise<FailureError | null>
+  /**
+   * Like `testLogin`, but also accepts the login that has followed the last `reconnect`, if that has used this endpoint.
+   */
+  readonly testLoginSinceReconnect: Session['testLogin']
   setFence(fence: number): void
   readonly fence: number
   close(): void
@@ -38,6 +45,9 @@ export interface Session extends RawCallSender {
  * another attempt.
  */
 const unreachableCacheMs = 3000
+
+/** A login that takes longer may be waiting for an endpoint that is blocked, so a test no longer waits for it. */
+const sharedLoginMs = 2000
 
 /** Above this limit the least recently used connection is closed. It is reopened when needed. */
 const maxIdleConnections = 64
@@ -69,8 +79,11 @@ export function openHostSession(
   /** Hosts whose login shell prints text. */
   const hostsWithGreeting = new Set<string>()
   const warnings = new Set<string>()
+  const jumpPool = createJumpPool()
   let fence = 0
 
+  const logIn = (host: string, route: OrderedSshRoute) =>
+    connect(host, route.via.length === 0 ? route : { ...route, jumpPool })
   const getConnection = (host: string): Promise<RemoteHostConnection> => {
     const existing = open.get(host)
     if (existing !== undefined) return existing
@@ -78,7 +91,7 @@ export function openHostSession(
     if (lastFailure !== undefined && clock.now() < lastFailure.until) return Promise.reject(lastFailure.error)
     const route = routes[host]
     if (route === undefined) return Promise.reject(new Error(`no SSH route to ${host} is known`))
-    const fresh = connect(host, preferEndpoints(route, preferred.get(host) ?? []))
+    const fresh = logIn(host, preferEndpoints(route, preferred.get(host) ?? []))
     open.set(host, fresh)
     fresh.then(
       ({ endpoint }) => void preferred.set(host, [endpoint]),
@@ -103,6 +116,7 @@ export function openHostSession(
   const reconnect = (host: string, first: readonly SshEndpoint[] = []) => {
     if (first.length > 0) preferred.set(host, first)
     unreachable.delete(host)
+    jumpPool.retireAll()
     const old = open.get(host)
     if (old !== undefined) retire(host, old)
   }
@@ -116,6 +130,7 @@ export function openHostSession(
     } catch (error) {
       // Retire only this connection, because another caller may have opened a new one already.
       retire(host, opened)
+      jumpPool.retireAll()
       throw error
     } finally {
       activeCalls.set(opened, (activeCalls.get(opened) ?? 1) - 1)
@@ -129,7 +144,33 @@ export function openHostSession(
     const [oldest] = idle
     if (idle.size <= maxIdleConnections || oldest === undefined) return
     idle.delete(oldest)
-    reconnect(oldest)
+    const connection = open.get(oldest)
+    if (connection !== undefined) retire(oldest, connection)
+  }
+  const prepareUploads = (host: string) =>
+    void open.get(host)?.then(
+      (current) => current.prepareUploads?.(),
+      () => {},
+    )
+  const testLogin: Session['testLogin'] = async (host, endpoint) => {
+    const route = routes[host]
+    if (route === undefined) throw new Error(`no SSH route to ${host} is known`)
+    try {
+      const connection = await logIn(host, { ...route, endpoints: [endpoint] })
+      connection.close()
+      return null
+    } catch (error) {
+      return asFailure(error)
+    }
+  }
+  const testLoginSinceReconnect: Session['testLogin'] = async (host, endpoint) => {
+    const isTested = (other: SshEndpoint | undefined) =>
+      other !== undefined && intersectOrSubtractSshEndpoints([endpoint], 'intersect', [other]).length > 0
+    if (isTested(preferred.get(host)?.[0])) {
+      const used = withConnection(host, (current) => Promise.resolve(current.endpoint))
+      if (isTested(await withTimeout(used, sharedLoginMs).catch(() => undefined))) return null
+    }
+    return await testLogin(host, endpoint)
   }
 
   const factors: Record<string, number> = {}
@@ -140,13 +181,8 @@ export function openHostSession(
     timeoutFactors: { lab: 1, hosts: factors },
     [sendRawHostScriptCall](host, { verb, args, input, timeoutMs, isFenced }) {
       if (verb === 'lease') leased.add(host)
-      // The command "open" is always followed by an upload. The SFTP connection for that upload takes longer to set up
-      // than this call, so it is started now.
-      const uploading = verb === 'open' ? open.get(host) : undefined
-      uploading?.then(
-        (current) => current.prepareUploads?.(),
-        () => {},
-      )
+      // The command "open" is always followed by an upload, and SFTP takes longer to start than this call.
+      if (verb === 'open') prepareUploads(host)
       const lines = isFenced ? [['fence', String(fence), token], ...input] : input
       return withConnection(host, async (current) => {
         const response = await callHostScript(host, current, verb, args, lines, timeoutMs, routes[host]?.timeoutFactor)
@@ -164,17 +200,9 @@ export function openHostSession(
     loginKeys: (host) => withConnection(host, (current) => current.keys()),
     put: (host, files, ms) => withConnection(host, (current) => current.put(files, ms)),
     reconnect,
-    async testLogin(host, endpoint) {
-      const route = routes[host]
-      if (route === undefined) throw new Error(`no SSH route to ${host} is known`)
-      try {
-        const connection = await connect(host, { ...route, endpoints: [endpoint] })
-        connection.close()
-        return null
-      } catch (error) {
-        return asFailure(error)
-      }
-    },
+    prepareUploads,
+    testLogin,
+    testLoginSinceReconnect,
     setFence: (number) => (fence = number),
     get fence() {
       return fence

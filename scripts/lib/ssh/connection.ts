@@ -14,7 +14,7 @@ import {
   type ShellScriptFragment,
   type RemoteHostConnection,
 } from './remote.ts'
-import { callbackToPromise } from './ssh-library.ts'
+import { callbackToPromise, isChannelRefusal } from './ssh-library.ts'
 import type { SftpUploader } from './uploads.ts'
 import { HostTooSlowError } from './too-slow.ts'
 
@@ -23,9 +23,17 @@ export interface SshConnection extends RemoteHostConnection {
   /** Runs a script that connects its stdin and stdout to an SSH server. Resolves once that server has answered. */
   openSshStream(command: string, script: string): Promise<Duplex>
   onClose(listener: () => void): void
+  isLost(): boolean
 }
 
-/** sshd's default MaxSessions is 10. */
+/** A client of ssh2 that has logged in. `lost` rejects when its connection ends. */
+export interface LoggedInClient {
+  readonly ssh: Client
+  readonly lost: Promise<never>
+  readonly isLost: () => boolean
+}
+
+/** sshd's default MaxSessions is 10, and SFTP takes one. */
 const maxConcurrentExecs = 8
 
 const maxGreetingBytes = 64 * 1024
@@ -38,27 +46,24 @@ const maxOutputBytes = 32 * 1024 * 1024
  */
 const marker = '<quorate-output>'
 
-/** The first thing that each new shell runs. */
-const outputMarkerFragment: ShellScriptFragment = { name: 'output-marker', text: `printf %s '${marker}'\n` }
+const sftpStartMs = 15_000
 
-/** `openUploads` opens a second connection for file uploads. `factor` multiplies every time limit. */
+/** `logInAgain` is for the uploads to a host that allows no further session on this connection. `factor` multiplies every time limit. */
 export function remoteHostFromSshClient(
   host: string,
   endpoint: SshEndpoint,
   ssh: Client,
   lost: Promise<never>,
-  openUploads: () => Promise<SftpUploader>,
+  logInAgain: () => Promise<LoggedInClient>,
   factor: number,
-): Omit<SshConnection, 'keys'> {
+): Omit<SshConnection, 'keys' | 'isLost'> {
   const { address, user } = endpoint
   const limit = pLimit(maxConcurrentExecs)
-  let uploads: Promise<SftpUploader> | null = null
   let greeting = ''
   const explainUploadFailure = (error: unknown) => {
     const isProtocolError = error instanceof FailureError && /Packet length|SFTP/i.test(error.failure.what)
     return Promise.reject(greeting !== '' && isProtocolError ? loginShellOutputError(host, user, greeting) : error)
   }
-  const getUploader = () => (uploads ??= openUploads().catch(explainUploadFailure))
   const openChannel = (command: string) => callbackToPromise<ClientChannel>((done) => ssh.exec(command, done))
   const runInShell = createRemoteShellPool(openChannel, maxOutputBytes)
   const closeListeners: (() => void)[] = []
@@ -81,11 +86,39 @@ export function remoteHostFromSshClient(
     }
   }
   const tooSlowError = (ms: number) => new HostTooSlowError(host, ms)
+
+  let uploads: Promise<SftpUploader> | null = null
+  let secondLogin: Promise<LoggedInClient> | null = null
+  const startSftp = async (): Promise<SftpUploader> => {
+    // The SFTP library is loaded on first use, because most connections upload no files.
+    const { openSftpUploader } = await import('./uploads.ts')
+    const start = <T>(open: () => Promise<T>) => call('the upload could not start', sftpStartMs, open, tooSlowError)
+    const openHere = () =>
+      openSftpUploader(host, ssh).catch((error: unknown) => (isChannelRefusal(error) ? null : Promise.reject(error)))
+    const uploader = secondLogin === null ? await start(openHere) : null
+    if (uploader !== null) return uploader
+    const second = await (secondLogin ??= logInAgain())
+    return await start(() => Promise.race([openSftpUploader(host, second.ssh), second.lost]))
+  }
+  /** An upload may follow long after SFTP was started, and sshd may close idle channels (ChannelTimeout). */
+  const getUploader = async (): Promise<SftpUploader> => {
+    const started = (uploads ??= startSftp())
+    const uploader = await started.catch((error: unknown) => {
+      if (uploads === started) uploads = null
+      return explainUploadFailure(error)
+    })
+    if (!uploader.isClosed()) return uploader
+    if (uploads === started) uploads = null
+    return await (uploads ??= startSftp())
+  }
+
+  /** The first thing that each new shell runs. */
+  const preamble = { name: 'preamble', text: `printf %s '${marker}'\nexport timeout_factor=${factor}\n` }
   const run = async (command: string, stdin: string, parts?: readonly ShellScriptFragment[]) => {
-    const prefix = /\bsh -s\b/.test(command) ? `${outputMarkerFragment.text}export timeout_factor=${factor}\n` : ''
+    const prefix = /\bsh -s\b/.test(command) ? preamble.text : ''
     const result = await (parts === undefined
       ? runOnChannel(await openChannel(command), prefix + stdin)
-      : runInShell(command, stdin, [outputMarkerFragment, ...parts]))
+      : runInShell(command, stdin, [preamble, ...parts]))
     const at = result.stdout.indexOf(marker)
     if (at < 0) return result
     greeting ||= result.stdout.slice(0, at)
@@ -110,8 +143,8 @@ export function remoteHostFromSshClient(
     onClose: (listener) => closeListeners.push(listener),
     close: () => {
       ssh.destroy()
-      uploads?.then(
-        (opened) => opened.close(),
+      secondLogin?.then(
+        (second) => second.ssh.destroy(),
         () => {},
       )
       for (const listener of closeListeners) listener()

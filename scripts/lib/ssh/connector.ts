@@ -14,6 +14,7 @@ import {
   type SshTarget,
 } from './login.ts'
 import type { SshConnection } from './connection.ts'
+import { createJumpPool, type BorrowedConnection } from './jump-pool.ts'
 import { listOrderedEndpoints } from './routes.ts'
 
 /** Connects to the lab's hosts, directly or through any jump node in their route. */
@@ -51,17 +52,23 @@ export async function withHostSocketDialer<T>(
   if (route.via.length === 0) return withProxyJump(target, (dial, disconnect) => use(dial, disconnect, null))
   const tried: string[] = []
   const causes: FailureError[] = []
-  for (const via of route.via) {
+  const nodes = [...route.via]
+  for (const [index, via] of nodes.entries()) {
     const jumpRoute = options.routes[via]
     if (jumpRoute === undefined || jumpRoute.via.length > 0) continue
-    let jump: SshConnection | null = null
+    let jump: BorrowedConnection<SshConnection> | null = null
     try {
-      jump = await connectToNode({ host: via, route: jumpRoute, options })
-      const node = { name: via, connection: jump }
-      return await use(await createGuestDialer(host, route, node), () => node.connection.close(), node)
+      jump = await connectToNode({ host: via, route: jumpRoute, options }, route)
+      const node = { name: via, connection: jump.connection }
+      return await use(await createGuestDialer(host, route, node), jump.release, node)
     } catch (error) {
-      jump?.close()
+      jump?.release()
       if (!(error instanceof FailureError) || error.host === host) throw error
+      // The node may have rebooted since another guest was reached through it, so it gets a new login.
+      if (jump?.isReused === true && jump.connection.isLost()) {
+        nodes.splice(index + 1, 0, via)
+        continue
+      }
       causes.push(error)
       tried.push(`through ${via}: ${error.failure.what}`)
     }
@@ -69,12 +76,19 @@ export async function withHostSocketDialer<T>(
   throw hostUnreachableError(host, route, tried.join('; '), causes)
 }
 
-function connectToNode(target: SshTarget): Promise<SshConnection> {
-  return withProxyJump(target, async (dial, disconnect) => {
-    const connection = await connectToAnyEndpoint(target, dial)
-    connection.onClose(disconnect)
-    return connection
-  })
+/** A guest that is reached indirectly shares no connection, because its tunnel takes one of the few sessions. */
+function connectToNode(
+  target: SshTarget,
+  { jumpPool, indirect }: SshTarget['route'],
+): Promise<BorrowedConnection<SshConnection>> {
+  const connect = () =>
+    withProxyJump(target, async (dial, disconnect) => {
+      const connection = await connectToAnyEndpoint(target, dial)
+      connection.onClose(disconnect)
+      return connection
+    })
+  const pool = (indirect === undefined ? jumpPool : undefined) ?? createJumpPool()
+  return pool.borrow(target.host, connect)
 }
 
 /** If no key is pinned for a guest, returns options with the host keys that its node reports. */
@@ -94,12 +108,12 @@ async function withGuestHostKeys({ host, route, options }: SshTarget, node: Jump
   const ownerRoute = options.routes[reply.node]
   if (ownerRoute === undefined)
     throw hostUnreachableError(host, route, `it is on ${reply.node}, which is not a node of the lab`)
-  const ownerConnection = await connectToNode({ host: reply.node, route: ownerRoute, options })
+  const owner = await connectToNode({ host: reply.node, route: ownerRoute, options }, route)
   try {
-    const ownerReply = await queryGuestHostKeys(host, route.guest, { name: reply.node, connection: ownerConnection })
+    const ownerReply = await queryGuestHostKeys(host, route.guest, { name: reply.node, connection: owner.connection })
     if (ownerReply.kind === 'keys') return { ...options, knownHosts: ownerReply.knownHosts }
     throw hostUnreachableError(host, route, `it is migrating from ${reply.node} to ${ownerReply.node}`)
   } finally {
-    ownerConnection.close()
+    owner.release()
   }
 }

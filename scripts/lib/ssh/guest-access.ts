@@ -83,7 +83,7 @@ async function forwardToAny(
 export async function resolveCurrentGuestRoute(route: OrderedSshRoute, node: SshConnection): Promise<OrderedSshRoute> {
   if (route.guest === undefined) return route
   const request = `${script.text}\nprint_addresses ${route.guest.vmid}\n`
-  const { stdout } = await node.exec(rootShellCommand(node.endpoint), request, 30_000)
+  const { stdout } = await node.exec(rootShellCommand(node.endpoint), request, 30_000, [])
   const reported = [...stdout.matchAll(/^address (\S+) (\S+)$/gm)]
   const current = new Map(reported.map(([, configured = '', now = '']) => [configured, now]))
   const addresses = [...current.values()].toSorted()

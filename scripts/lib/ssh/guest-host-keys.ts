@@ -26,7 +26,7 @@ export async function queryGuestHostKeys(host: string, guest: GuestRef, jump: Ju
   const { tool, vmid } = guest
   const { name: node, connection } = jump
   const request = `${agentScript.text}\n${script.text}\nprint_host_keys ${tool} ${vmid}\n`
-  const { stdout } = await connection.exec(rootShellCommand(connection.endpoint), request, queryTimeoutMs)
+  const { stdout } = await connection.exec(rootShellCommand(connection.endpoint), request, queryTimeoutMs, [])
   const lines = stdout.split('\n').map((line) => line.split(' '))
   const [[kind = '', ...details] = []] = lines
   if (kind === 'elsewhere') return { kind, node: details[0] ?? '' }

@@ -23,7 +23,13 @@ import {
   listenForSshdRefusal,
 } from './connect-errors.ts'
 import { formatKnownHostsEndpoint } from './known-hosts.ts'
-import { withTimeout, remoteHostFromSshClient, noResponseError, type SshConnection } from './connection.ts'
+import {
+  withTimeout,
+  remoteHostFromSshClient,
+  noResponseError,
+  type LoggedInClient,
+  type SshConnection,
+} from './connection.ts'
 import {
   createHostAccess,
   explainRefusedLogin,
@@ -32,7 +38,6 @@ import {
   type SshHostAccess,
   type SshLoginKey,
 } from './login-keys.ts'
-import type { LoggedInSshClient } from './uploads.ts'
 import { timeoutAdvice } from './too-slow.ts'
 
 /** The options of one run, with the state that its connections share. */
@@ -121,8 +126,8 @@ const retryDelaysMs: readonly number[] = [300, 700, 1500, 2500, 5000, 10_000, 10
 const sleepWithJitter = (ms: number) => sleep(ms * (0.75 + Math.random() / 2))
 
 /**
- * From the tenth pending login, sshd drops connections at random (sshd_config(5), MaxStartups 10:30:100), and each
- * guest needs its own connection to its node. Two slots are left for other clients.
+ * From the tenth pending login, sshd drops connections at random (sshd_config(5), MaxStartups 10:30:100), and many
+ * guests may need a new connection to their node at once. Two slots are left for other clients.
  */
 const maxPendingLogins = 8
 
@@ -177,34 +182,17 @@ function throttle<T>(queue: EndpointQueue, connect: () => Promise<T>): Promise<T
 
 async function openOnce(target: EndpointTarget, keys: readonly SshLoginKey[]): Promise<SshConnection> {
   const { host, endpoint, options } = target
-  const { client } = await logIn(target, keys, async (config) => {
-    const ssh = new (loadSsh2().Client)()
-    const lost = new Promise<never>((_, reject) => {
-      ssh.on('error', (error: Error) => reject(error))
-      ssh.on('close', () => reject(new Error('the connection was closed')))
-    })
-    const ready = new Promise<void>((resolve) => ssh.once('ready', resolve))
-    ssh.connect(config)
-    await Promise.race([ready, lost])
-    return { ssh, lost }
-  })
-  // The SFTP library is loaded on first use, because most connections upload no files.
-  const uploads = async () => {
-    const { openSftpUploader } = await import('./uploads.ts')
-    return await connectSshWithRetry(target, () => openSftpUploader(host, (connect) => logIn(target, keys, connect)))
-  }
+  const { ssh, lost, isLost } = await logIn(target, keys)
+  const logInAgain = () => connectSshWithRetry(target, () => logIn(target, keys))
   return {
-    ...remoteHostFromSshClient(host, endpoint, client.ssh, client.lost, uploads, options.timeoutFactor ?? 1),
+    ...remoteHostFromSshClient(host, endpoint, ssh, lost, logInAgain, options.timeoutFactor ?? 1),
     keys: () => Promise.resolve(keys.flatMap((key) => key.publicKey() ?? [])),
+    isLost,
   }
 }
 
-/** `connect` connects a client and waits for the login. Throws a FailureError that explains why the login failed. */
-async function logIn<T>(
-  target: EndpointTarget,
-  keys: readonly SshLoginKey[],
-  connect: (config: ConnectConfig) => Promise<T>,
-): Promise<LoggedInSshClient<T>> {
+/** Throws a FailureError that explains why the login failed. */
+async function logIn(target: EndpointTarget, keys: readonly SshLoginKey[]): Promise<LoggedInClient> {
   const { host, options } = target
   const { address, port, user } = target.endpoint
   const ms = loginTimeoutMs(options)
@@ -233,10 +221,10 @@ async function logIn<T>(
   }
   let refusalReason: () => string | null = () => null
   try {
-    const connecting = connect(config)
+    const connecting = connectClient(config)
     refusalReason = listenForSshdRefusal(sock)
     const tooSlow = () => new Error(`the login is too slow: no response within ${ms / 1000} s (${timeoutAdvice})`)
-    return { client: await withTimeout(connecting, ms, tooSlow), disconnect: () => void sock.destroy() }
+    return { ...(await withTimeout(connecting, ms, tooSlow)), isLost: () => !sock.writable }
   } catch (error) {
     sock.destroy()
     if (presentedKey !== null && pinned.checkKey(presentedKey) !== 'known')
@@ -245,6 +233,18 @@ async function logIn<T>(
     if (reason === null) throw createSshLoginError(host, address, user, error)
     throw createSshdRejectionError(host, address, reason)
   }
+}
+
+async function connectClient(config: ConnectConfig): Promise<Omit<LoggedInClient, 'isLost'>> {
+  const ssh = new (loadSsh2().Client)()
+  const lost = new Promise<never>((_, reject) => {
+    ssh.on('error', (error: Error) => reject(error))
+    ssh.on('close', () => reject(new Error('the connection was closed')))
+  })
+  const ready = new Promise<void>((resolve) => ssh.once('ready', resolve))
+  ssh.connect(config)
+  await Promise.race([ready, lost])
+  return { ssh, lost }
 }
 
 export function openSocketWithTimeout({ host, endpoint, dial }: EndpointTarget, ms: number): Promise<Duplex> {

@@ -23,7 +23,7 @@ export interface RemoteHostConnection {
   exec(command: string, stdin: string, ms: number, parts?: readonly ShellScriptFragment[]): Promise<RemoteCommandResult>
   /** Creates new files with mode 0600. Their folder must exist. */
   put(files: readonly SftpFileUpload[], ms: number): Promise<void>
-  /** Opens the upload connection ahead of the first `put`. */
+  /** Starts SFTP ahead of the first `put`. */
   prepareUploads?(): void
   /** What the login shell printed before the first command, or empty. */
   greeting?(): string

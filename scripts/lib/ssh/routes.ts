@@ -3,6 +3,7 @@ import type { PerHost } from '../../../renderers/renderer.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
+import type { JumpPool } from './jump-pool.ts'
 import { unique, mapValues } from '../../../renderers/shared/collections.ts'
 
 /** An SSH route with an explicit order in which to try its endpoints. */
@@ -11,6 +12,8 @@ export interface OrderedSshRoute extends SshRoute {
   readonly endpoints?: readonly SshEndpoint[]
   /** Multiplies every time limit of the connection and of the scripts that it runs. Defaults to 1. */
   readonly timeoutFactor?: number
+  /** Without it, a guest gets its own connection to its node. */
+  readonly jumpPool?: JumpPool
 }
 
 export function listOrderedEndpoints(route: OrderedSshRoute): readonly SshEndpoint[] {

@@ -4,6 +4,7 @@
  */
 import type { Duplex, Readable } from 'node:stream'
 import type { RemoteCommandResult, ShellScriptFragment } from './remote.ts'
+import { isChannelRefusal } from './ssh-library.ts'
 
 /** The stdin, stdout and stderr of a command that runs on a host. */
 export interface SshExecChannel extends Duplex {
@@ -18,19 +19,40 @@ type ChannelOpener = (command: string) => Promise<SshExecChannel>
 /** `maxOutputBytes` limits the response to one call. */
 export function createRemoteShellPool(open: ChannelOpener, maxOutputBytes: number): RunInShell {
   const idleShells = new Map<string, Shell[]>()
-  return async (command, text, parts) => {
+  const running = new Set<Promise<unknown>>()
+  const run: RunInShell = async (command, text, parts) => {
     const idle = idleShells.get(command) ?? []
     idleShells.set(command, idle)
     let reused = idle.pop()
     // Skip shells that were closed while idle, because they would never respond.
     while (reused?.isClosed() === true) reused = idle.pop()
-    const shell = reused ?? wrapShell(await open(command), maxOutputBytes)
-    const result = await shell.run(text, parts)
-    // stderr can arrive after the exit code. One more round trip ensures that all of it was received.
-    if (result.exit !== 0 && !shell.isClosed()) await shell.run(':\n', [])
-    if (!shell.isClosed()) idle.push(shell)
-    return { ...result, stderr: shell.takeStderr() }
+    const call = (async () => runCall(reused ?? wrapShell(await open(command), maxOutputBytes), text, parts, idle))()
+    const ended = Promise.allSettled([call])
+    running.add(ended)
+    try {
+      return await call.finally(() => running.delete(ended))
+    } catch (error) {
+      // A host with a low MaxSessions gets the calls one after the other.
+      if (!isChannelRefusal(error) || running.size + idle.length === 0) throw error
+      if (idle.length === 0) await Promise.race(running)
+      return await run(command, text, parts)
+    }
   }
+  return run
+}
+
+/** Adds the shell to `idle` afterwards, unless it has ended. */
+async function runCall(
+  shell: Shell,
+  text: string,
+  parts: readonly ShellScriptFragment[],
+  idle: Shell[],
+): Promise<RemoteCommandResult> {
+  const result = await shell.run(text, parts)
+  // stderr can arrive after the exit code. One more round trip ensures that all of it was received.
+  if (result.exit !== 0 && !shell.isClosed()) await shell.run(':\n', [])
+  if (!shell.isClosed()) idle.push(shell)
+  return { ...result, stderr: shell.takeStderr() }
 }
 
 interface Shell {

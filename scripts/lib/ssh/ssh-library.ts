@@ -22,6 +22,11 @@ export function loadSsh2(): Ssh2 {
   })
 }
 
+/** Whether the server has refused another session on a connection, as sshd does beyond its MaxSessions. */
+export function isChannelRefusal(error: unknown): boolean {
+  return error instanceof Error && error.message.includes('Channel open failure')
+}
+
 /** Turns a call with an error-first callback into a promise. */
 export function callbackToPromise<T = void>(
   start: (done: (error?: Error | null, value?: T) => void) => unknown,

@@ -1,48 +1,61 @@
-/**
- * Uploads files over SFTP. This needs a separate connection, because ssh2-sftp-client starts SFTP on every connection
- * that it opens.
- */
+/** Uploads files over SFTP, on a connection that also runs commands or on one of its own. */
+import { EventEmitter } from 'node:events'
 import pLimit from 'p-limit'
-import type { ConnectConfig } from 'ssh2'
+import type { Client, ConnectConfig, SFTPWrapper } from 'ssh2'
 import SftpClient from 'ssh2-sftp-client'
 import type { SftpFileUpload } from './remote.ts'
-import { callbackToPromise, loadSsh2 } from './ssh-library.ts'
+import { callbackToPromise } from './ssh-library.ts'
 
 export interface SftpUploader {
-  /** Creates new files. Rejects if the connection is lost. */
+  /** Creates new files. May never settle if the connection is lost. */
   put(files: readonly SftpFileUpload[]): Promise<void>
-  close(): void
+  isClosed(): boolean
 }
 
-/** Logs in again to a connected host, using the client that `connect` sets up. */
-export type SshLoginFunction = <T>(connect: (config: ConnectConfig) => Promise<T>) => Promise<LoggedInSshClient<T>>
+const maxOpenFiles = 64
 
-export interface LoggedInSshClient<T> {
-  readonly client: T
-  disconnect(): void
-}
+/** Every server accepts packets of 34000 bytes (draft-ietf-secsh-filexfer-02, section 3). ssh2 splits a larger write. */
+const chunkBytes = 30_000
 
-const maxConcurrentWrites = 16
-
-export async function openSftpUploader(host: string, logIn: SshLoginFunction): Promise<SftpUploader> {
+/** Starts SFTP on a client that has logged in. May never settle if the connection is lost. */
+export async function openSftpUploader(host: string, ssh: Client): Promise<SftpUploader> {
   const library = new SftpClient(host)
-  // The library's own client comes from an older copy of ssh2, which silently skips the agents of our copy and has no
-  // post-quantum key exchange.
-  library.client = new (loadSsh2().Client)()
-  // A lost connection gets the same message, whichever request it interrupts. Without a listener, "error" would throw.
-  const lost = new Promise<never>((_, reject) => {
+  library.client = adaptLoggedInClient(ssh)
+  const sftp = await library.connect({} satisfies ConnectConfig)
+
+  let isClosed = false
+  const closed = new Promise<never>((_, reject) => {
+    // Without a listener, "error" would throw.
     for (const event of ['error', 'end', 'close'])
-      library.on(event, () => reject(new Error('the connection was closed')))
+      sftp.on(event, () => {
+        isClosed = true
+        reject(new Error('the connection was closed'))
+      })
   })
-  lost.catch(() => {})
-  const { client: sftp, disconnect } = await logIn((config) => library.connect(config))
-  const write = pLimit(maxConcurrentWrites)
-  const upload = ({ path, content }: SftpFileUpload) =>
-    callbackToPromise((done) => sftp.writeFile(path, content, { flag: 'wx', mode: 0o600 }, done))
+  closed.catch(() => {})
+
+  const limit = pLimit(maxOpenFiles)
   return {
     put: async (files) => {
-      await Promise.race([lost, Promise.all(files.map((file) => write(() => upload(file))))])
+      await Promise.race([closed, Promise.all(files.map((file) => limit(createFile, sftp, file)))])
     },
-    close: disconnect,
+    isClosed: () => isClosed,
   }
+}
+
+/** ssh2-sftp-client tells its client to log in, and starts SFTP when that client is ready. This one is ready at once. */
+function adaptLoggedInClient(ssh: Client): Client {
+  const client = new EventEmitter()
+  return Object.assign(client, { connect: () => client.emit('ready'), sftp: ssh.sftp.bind(ssh) }) as unknown as Client
+}
+
+/** Takes two round trips, because a server handles the requests for one file in order (section 6.1 of the same draft). */
+async function createFile(sftp: SFTPWrapper, { path, content }: SftpFileUpload): Promise<void> {
+  const handle = await callbackToPromise<Buffer>((done) => sftp.open(path, 'wx', 0o600, done))
+  const requests: Promise<void>[] = []
+  for (let start = 0; start < content.length; start += chunkBytes) {
+    const length = Math.min(chunkBytes, content.length - start)
+    requests.push(callbackToPromise((done) => sftp.write(handle, content, start, length, start, done)))
+  }
+  await Promise.all([...requests, callbackToPromise((done) => sftp.close(handle, done))])
 }

@@ -52,7 +52,7 @@ export async function sshEndpointsRequiredAfterStep(
 
 /**
  * Returns a fault for each host that rejects the deployer at a required endpoint. Retries for a while, but not past
- * `until`.
+ * `until`. Call `session.reconnect` for the hosts after the activation, because the login that follows counts.
  */
 export async function describeUnreachableSshEndpoints(
   { session, clock }: StepContext,
@@ -67,7 +67,8 @@ export async function describeUnreachableSshEndpoints(
       awaited: `${host} to accept new SSH connections`,
       async poll() {
         const untested = results.size === 0 ? endpoints : failedEndpoints(results)
-        results = new Map([...results, ...(await testLogins(session, host, untested))])
+        const testLogin = results.size === 0 ? session.testLoginSinceReconnect : session.testLogin
+        results = new Map([...results, ...(await testLogins({ testLogin }, host, untested))])
         return failedEndpoints(results)
       },
       isDone: ({ length }) => length === 0,
@@ -128,7 +129,11 @@ export async function refuseUnreachableNewSshEndpoints(
 
 type LoginResults = ReadonlyMap<SshEndpoint, FailureError | null>
 
-async function testLogins(session: Session, host: string, endpoints: readonly SshEndpoint[]): Promise<LoginResults> {
+async function testLogins(
+  session: Pick<Session, 'testLogin'>,
+  host: string,
+  endpoints: readonly SshEndpoint[],
+): Promise<LoginResults> {
   return new Map(
     await mapConcurrently(endpoints, async (endpoint) => [endpoint, await session.testLogin(host, endpoint)] as const),
   )
