@@ -434,6 +434,8 @@ const tested: GuardTable['tested'] = {
   ],
   'host-script/refusals/inspect': [
     ['show_files', 'a guest whose configuration cannot be read'],
+    ['show_selected_guests', 'guests that cannot be read are not'],
+    ['show_guest_files', "records of the guests' files that cannot"],
     ['show_text', 'a file that cannot be read is'],
     ['answer_query', 'inspect refuses an unknown query'],
     ['read_managed_files: /var/lib/quorate/files cannot be read', 'a list of managed files that cannot'],

@@ -132,11 +132,17 @@ show_path() {
 answer_queries() {
   [ ! -e "$packages/begun" ] || record half-installed
   if { IFS= read -r line <"$packages/ended"; } 2>/dev/null && [ "$line" != 'install 0' ]; then record install-failed; fi
+  set --
   IFS=$NL
   for line in $input; do
-    case $line in path"$TAB"*) ;; *) with_fields "$line" answer_query ;; esac
+    case $line in
+    path"$TAB"*) ;;
+    guest"$TAB"*) set -- "$@" "${line#*"$TAB"}" ;;
+    *) with_fields "$line" answer_query ;;
+    esac
   done
   unset IFS
+  show_guest "$@"
 }
 
 answer_query() {
@@ -160,7 +166,6 @@ answer_query() {
   folder) show_folder "$2" "$3" ;;
   unit) show_boot_unit "$2" ;;
   text) show_text "$2" ;;
-  guest) show_guest "$2" ;;
   repository) show_repository "$2" ;;
   *) refuse input 'the supported queries are path, text, need, serial, key and guest' ;;
   esac

@@ -36,6 +36,20 @@ refuses('a guest whose configuration cannot be read is not taken for a missing o
   says: 'state: cannot process the guest configurations',
 })
 
+refuses('guests that cannot be read are not left out', {
+  given: [givenFile('/etc/pve/.version'), givenFailingProgram('awk')],
+  call: ['inspect', 'guest 100'],
+  withoutFence: true,
+  says: 'state: cannot read the configurations of the guests',
+})
+
+refuses("records of the guests' files that cannot be read are not left out", {
+  given: [givenFile('/etc/pve/quorate/files/100'), givenFailingProgram('awk')],
+  call: 'inspect',
+  withoutFence: true,
+  says: 'state: cannot read /etc/pve/quorate/files',
+})
+
 refuses('a file that cannot be read is not taken for an empty one', {
   given: [base64Fails],
   call: ['inspect', `text ${managedFilePath}`],
