@@ -12,6 +12,11 @@ test("the example lab's first deployment and each ordinary change are estimated 
   for (const { name, steps, seconds } of all) assert.ok(steps > 0 && seconds <= 300, `${name}: ${seconds} s`)
 })
 
+test('no step for one more guest is estimated to soak', () => {
+  const { waves = 0, seconds } = planned.find(({ estimate }) => estimate.name === 'one more guest')?.estimate ?? {}
+  assert.is(seconds, 3 * waves)
+})
+
 test("a host's workload has each file and each unit action once", () => {
   const work = findWorkloads('a lower MTU in a VPN')
   assert.equal(
