@@ -432,6 +432,10 @@ const tested: GuardTable['tested'] = {
     ['verb_discard: «check_fence»', 'every verb that writes'],
     ['verb_task: «check_fence»', 'every verb that writes'],
   ],
+  'ssh/guest-lookup': [
+    ['queryGuestAddresses', 'one call tells which guests are stopped'],
+    ['dialUnlessStopped', 'the connection to such a guest is given up'],
+  ],
   'host-script/refusals/inspect': [
     ['show_files', 'a guest whose configuration cannot be read'],
     ['show_selected_guests', 'guests that cannot be read are not'],
@@ -728,7 +732,7 @@ const tested: GuardTable['tested'] = {
     ['addUncreatedGuests: halfCreatedError', 'if a node went down while creating a guest'],
     ['addUncreatedGuests: refuseManualPackages', 'a guest whose services need packages is'],
     ['refuseManualPackages', 'a guest whose services need packages is'],
-    ['queryGuestHostKeys: host-key-unavailable', 'if a node went down while creating a guest'],
+    ['queryGuestHostKeys: unavailableHostKeyError', 'if a node went down while creating a guest'],
   ],
   'proxmox-api/guests/other-guests': [
     ['releaseHosts: refuseOtherGuestNames', 'an "os: other" VM is created'],

@@ -118,6 +118,18 @@ test('an idle deployment starts none, and drift one per node for the backup stor
   )
 })
 
+test('only the running guests are asked for their host keys', async () => {
+  const [lxcLs, log] = [readFileSync(shared('bin/lxc-ls')), shared('lxc-ls-calls')]
+  insertLine('lxc-ls', `echo "\${QUORATE_ROOT##*/}" >>'${log}'`)
+  await bench.deploy()
+  writeFileSync(shared('bin/lxc-ls'), lxcLs)
+  // Each node lists its guests before the logins and for the verdict, and pve1 and pve2 once more for their running guest.
+  assert.equal(
+    readFileSync(log, 'utf8').trim().split('\n').toSorted().join(' '),
+    'pve1 pve1 pve1 pve2 pve2 pve2 pve3 pve3',
+  )
+})
+
 test('without pvestatd and the storage API, status starts one for the guests, one per node, and one per storage that has backups', async () => {
   assert.equal(await listStarts(queryStatus), [
     'pvesh get /cluster/resources',

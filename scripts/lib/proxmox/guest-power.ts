@@ -5,7 +5,7 @@ import { queryOrFail } from '../hosts/command-runner.ts'
 import { mapConcurrently } from '../map-concurrently.ts'
 import type { PveQueryRunner } from './pvesh.ts'
 import { kindOf, type LocatedGuest } from './guest-kinds.ts'
-import listIdleGuestsScript from './list-idle-guests.sh'
+import listIdleGuestsScript from '../ssh/list-idle-guests.sh'
 
 /**
  * Only "stopped" is stopped. For a VM that is on, Proxmox VE passes on QEMU's run state (qemu-server 9.2.6, vmstatus),

@@ -5,6 +5,7 @@ import type { SshConnectOptions, SshHostConnector } from './remote.ts'
 import { hostUnreachableError, nothingSentMessage } from './connect-errors.ts'
 import { queryGuestHostKeys } from './guest-host-keys.ts'
 import { createGuestDialer, resolveCurrentGuestRoute, type JumpNode } from './guest-access.ts'
+import { dialUnlessStopped, queryGuestAddresses } from './guest-lookup.ts'
 import { withProxyJump } from './proxy-jump.ts'
 import {
   connectToAnyEndpoint,
@@ -23,11 +24,11 @@ export function createSshConnector(baseOptions: SshConnectOptions): SshHostConne
   return (host, route) =>
     withHostSocketDialer({ host, route, options }, async (dial, disconnect, node) => {
       const target = { host, route, options }
-      if (node !== null) {
-        target.route = await resolveCurrentGuestRoute(route, node.connection)
+      if (node !== null && route.guest !== undefined) {
+        target.route = resolveCurrentGuestRoute(route, await queryGuestAddresses(target, route.guest.vmid, node))
         target.options = await withGuestHostKeys(target, node)
       }
-      const remote = await connectToAnyEndpoint(target, dial)
+      const remote = await connectToAnyEndpoint(target, node === null ? dial : dialUnlessStopped(target, node, dial))
       remote.onClose(disconnect)
       return remote
     })

@@ -10,7 +10,6 @@ import type { SshConnection } from './connection.ts'
 import agentScript from './guest-agent.sh'
 import tunnelScript from './guest-tunnel.sh'
 import { listOrderedEndpoints, type OrderedSshRoute } from './routes.ts'
-import script from './guest-host-keys.sh'
 
 export interface JumpNode {
   readonly name: string
@@ -78,14 +77,12 @@ async function forwardToAny(
 /**
  * Returns the route to the guest's current addresses. If a VM's new address takes effect only after a restart, the old
  * one is used. If the guest has none of the route's addresses, for example after an interrupted run, its actual
- * addresses are tried last. Any node can report them, for a guest that quorate created.
+ * addresses are tried last. `current` is the result of `queryGuestAddresses`.
  */
-export async function resolveCurrentGuestRoute(route: OrderedSshRoute, node: SshConnection): Promise<OrderedSshRoute> {
-  if (route.guest === undefined) return route
-  const request = `${script.text}\nprint_addresses ${route.guest.vmid}\n`
-  const { stdout } = await node.exec(rootShellCommand(node.endpoint), request, 30_000, [])
-  const reported = [...stdout.matchAll(/^address (\S+) (\S+)$/gm)]
-  const current = new Map(reported.map(([, configured = '', now = '']) => [configured, now]))
+export function resolveCurrentGuestRoute(
+  route: OrderedSshRoute,
+  current: ReadonlyMap<string, string>,
+): OrderedSshRoute {
   const addresses = [...current.values()].toSorted()
   const toCurrent = (entry: SshEndpoint) => ({ ...entry, address: current.get(entry.address) ?? entry.address })
   const known = listOrderedEndpoints(route).map(toCurrent)

@@ -37,8 +37,17 @@ export async function queryGuestHostKeys(host: string, guest: GuestRef, jump: Ju
   }
   const keys = lines.flatMap(([word, type, key]) => (word === 'key' ? [`* ${type} ${key}`] : []))
   if (keys.length > 0) return { kind: 'keys', knownHosts: parseKnownHosts(keys.join('\n')) }
-  throw failed('host-key-unavailable', host, {
-    what: `${node} cannot read the SSH host key of ${host}: ${details.join(' ').trim() || 'no reason given'}`,
+  throw unavailableHostKeyError(host, guest, node, details.join(' ').trim() || 'no reason given')
+}
+
+export function unavailableHostKeyError(
+  host: string,
+  { tool, vmid }: GuestRef,
+  node: string,
+  why: string,
+): FailureError {
+  return failed('host-key-unavailable', host, {
+    what: `${node} cannot read the SSH host key of ${host}: ${why}`,
     now: nothingSentMessage,
     next: `check that ${host} is running; on ${node}: ${tool} status ${vmid}`,
     host,

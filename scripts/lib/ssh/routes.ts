@@ -1,5 +1,6 @@
 /** The addresses and ports at which hosts are reached while a deployment changes them. */
 import type { PerHost } from '../../../renderers/renderer.ts'
+import { listGuestVmids } from '../bundle/guests/guest-vmids.ts'
 import type { LabRendering, SshRoute } from '../bundle/rendering.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import { timeoutFactor } from '../bundle/timeout-factors.ts'
@@ -14,6 +15,8 @@ export interface OrderedSshRoute extends SshRoute {
   readonly timeoutFactor?: number
   /** Without it, a guest gets its own connection to its node. */
   readonly jumpPool?: JumpPool
+  /** Set for a guest on Proxmox VE that has no `guest`, so that its node can say that it is stopped. */
+  readonly vmid?: number
 }
 
 export function listOrderedEndpoints(route: OrderedSshRoute): readonly SshEndpoint[] {
@@ -25,7 +28,12 @@ export function listOrderedEndpoints(route: OrderedSshRoute): readonly SshEndpoi
  * until the host is changed, then the new ones.
  */
 export function mergeSshRoutes(target: LabRendering, previous: PerHost<SshRoute>): PerHost<OrderedSshRoute> {
-  return mapValues(target.hosts, ({ host, way }) => addTimeoutFactor(target, host, mergeRoute(way, previous[host])))
+  const vmids = listGuestVmids(target)
+  return mapValues(target.hosts, ({ host, way }) => {
+    const route = addTimeoutFactor(target, host, mergeRoute(way, previous[host]))
+    const vmid = way.guest === undefined ? vmids.get(host) : undefined
+    return vmid === undefined ? route : { ...route, vmid }
+  })
 }
 
 export function addTimeoutFactor(target: LabRendering, host: string, route: OrderedSshRoute): OrderedSshRoute {

@@ -49,7 +49,7 @@ export const indirectCalls: Readonly<Record<string, Readonly<Record<string, Call
     'pvesh delete /cluster/replication/*': () => [['pvesh', 'delete', '/cluster/replication/*', '--keep']],
     'pvesh set /cluster/replication/*': () => [['pvesh', 'set', '/cluster/replication/*', '--delete']],
   },
-  'proxmox/list-idle-guests.sh': { 'pct *': none, 'qm *': none },
+  'ssh/list-idle-guests.sh': { 'pct *': none, 'qm *': none },
   'open-work/destructions.ts': { 'pct qm': none },
   'proxmox/pvesh.ts': { 'pvesh get *': none },
   'proxmox/storages.ts': {
