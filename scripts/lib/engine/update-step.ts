@@ -4,12 +4,12 @@ import { applicationPartId } from '../../../renderers/shared/model/application.t
 import type { MeasuredUpdate } from '../hosts/application-data/description.ts'
 import type { DeployEventListener } from '../hosts/event.ts'
 import type { LockedRun } from './run.ts'
-import type { StepJob } from './step/job.ts'
+import type { StartedStepJob, StepJob } from './step/job.ts'
 import type { StepResult } from './step/step-result.ts'
 import { executeRolloutStep } from './step/step.ts'
 
 /** Like `executeRolloutStep`. An update gets time for its copy, and the outcome says what has become of its data. */
-export async function executeStepWithData(run: LockedRun, job: StepJob): Promise<StepResult> {
+export async function executeStepWithData(run: LockedRun, job: StartedStepJob): Promise<StepResult> {
   const updates = job.isRollback ? [] : (run.progress.updates ?? []).filter((update) => isOfStep(update, job))
   if (updates.length === 0) return await executeRolloutStep(run, job)
 

@@ -18,6 +18,7 @@ import { retryOnConcurrentWrite } from './step/files/concurrent-writes.ts'
 import { createNextStepFileUploader, type NextStepFileUploader } from './stage-ahead.ts'
 import { createRepairTracker } from './repairs.ts'
 import { createCephStepScheduler } from './ceph-gate.ts'
+import { sshEndpointsRequiredAfterStep } from './step/access/deployer-logins.ts'
 import { isQuorumAtRisk } from './step/deadline.ts'
 import { prepareRolloutStep } from './step/job.ts'
 import { buildGroupSpecs } from './step/group-specs.ts'
@@ -244,8 +245,11 @@ async function runStepWithRetry(
       const state = await prepareState()
       // Checked last, because creating a guest for the step may have taken minutes.
       refuseIfStopped(run, `step ${step.id}`)
+      // The logins run while the files are staged. The step reports their failure after the validation.
+      const sshEndpoints = sshEndpointsRequiredAfterStep(run.session, step)
+      sshEndpoints.catch(() => {})
       const job = await prepareRolloutStep(run.session, state, step, previousAttempts)
-      return executeStepWithData(run, await prestager.claim(job))
+      return executeStepWithData(run, { ...(await prestager.claim(job)), sshEndpoints })
     })
   } catch (error) {
     return toNotStarted(asFailure(error))

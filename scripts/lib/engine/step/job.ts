@@ -44,6 +44,7 @@ import {
   type RolloutState,
 } from './rollout-state.ts'
 import { listAccessFileChecks } from './access/access-checks.ts'
+import type { RequiredSshEndpoints } from './access/deployer-logins.ts'
 import { findNodeWithPeers, type NodeWithPeers } from './access/peer-logins.ts'
 import type { CoManagedFileWrite } from './step-result.ts'
 import { listSharedFileWrites, buildStagingRequest } from './files/staged-files.ts'
@@ -87,6 +88,12 @@ export interface StepJob {
   readonly readdressedGuests?: readonly string[]
   /** The VMs whose SSH host keys must be preserved because their NICs change. */
   readonly reconfiguredVms: readonly VmWithChangedNics[]
+}
+
+/** A job whose turn has come. */
+export interface StartedStepJob extends StepJob {
+  /** Rejects with a FailureError if the step would leave no SSH access. */
+  readonly sshEndpoints: Promise<RequiredSshEndpoints>
 }
 
 /** Throws a FailureError if a file has changed since the rollout was planned. */

@@ -13,10 +13,10 @@ import {
   UnhealthyGroupError,
 } from './quorum-gate.ts'
 import { discardStagedFiles, stageStepFiles, validateStepFiles } from './files/stage-step.ts'
-import { sshEndpointsRequiredAfterStep, type RequiredSshEndpoints } from './access/deployer-logins.ts'
+import type { RequiredSshEndpoints } from './access/deployer-logins.ts'
 import type { BackendWatch } from './backend-watch.ts'
 import type { StepContext } from './context.ts'
-import type { StepJob } from './job.ts'
+import type { StartedStepJob, StepJob } from './job.ts'
 import { toNotStarted, type StepResult } from './step-result.ts'
 import {
   describeGateHealth,
@@ -35,7 +35,11 @@ export interface PreparedStep extends StepTimer {
   readonly backends: BackendWatch | null
 }
 
-export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<PreparedStep> {
+export async function prepareStep(
+  context: StepContext,
+  job: StartedStepJob,
+  ha: HaDisarmWindow,
+): Promise<PreparedStep> {
   const { session } = context
   if (job.validation === undefined) await stageStepFiles(session, job)
   reportPhase(context, job, 'staged', formatFileCount(job))
@@ -45,9 +49,9 @@ export async function prepareStep(context: StepContext, job: StepJob, ha: HaDisa
     const onCopy = atRealPaths ? '' : ' (checked on a copy, because the host does not allow mounts)'
     reportPhase(context, job, 'validated', `${passed.join(', ')}${onCopy}`)
   }
-  // Test the endpoints before the health gate, because an unreachable address takes long to time out and the gate's
+  // Await the endpoints before the health gate, because an unreachable address takes long to time out and the gate's
   // results must be fresh.
-  const endpoints = await sshEndpointsRequiredAfterStep(session, job.step)
+  const endpoints = await job.sshEndpoints
   const peerLogins = await findWorkingPeerLogins(session, job.nodesWithPeers)
   await mapConcurrently(job.reconfiguredVms, (vm) => preserveVmSshHostKeys(context, vm))
   const backends = job.isRollback ? null : ((await context.watchStepBackends?.(job.step)) ?? null)

@@ -28,7 +28,7 @@ import {
 } from './lockstep.ts'
 import { rollBackStepOnAllHosts } from './roll-back-step.ts'
 import type { StepContext } from './context.ts'
-import type { StepJob } from './job.ts'
+import type { StartedStepJob, StepJob } from './job.ts'
 import type { HostActionFailure, StepResult, UndoneStep } from './step-result.ts'
 import { describeActions, describeProbedGroups, reportPhase, reportStepFailure } from './report-phase.ts'
 import { abortBeforeActivation, prepareStep, type PreparedStep } from './prepare-step.ts'
@@ -41,11 +41,11 @@ import { adviseOnPveConfigProblems } from '../../proxmox/cluster/config/config-a
  * Applies a step completely or leaves no trace of it. Host failures never throw. An internal error is rethrown only
  * after the step has been rolled back.
  */
-export function executeRolloutStep(context: StepContext, job: StepJob): Promise<StepResult> {
+export function executeRolloutStep(context: StepContext, job: StartedStepJob): Promise<StepResult> {
   return withHaDisarmWindow(context, job, (ha) => runPhases(context, job, ha))
 }
 
-async function runPhases(context: StepContext, job: StepJob, ha: HaDisarmWindow): Promise<StepResult> {
+async function runPhases(context: StepContext, job: StartedStepJob, ha: HaDisarmWindow): Promise<StepResult> {
   const { session, clock } = context
   const { lockstep } = job.step
   let ready: PreparedStep
