@@ -1,6 +1,7 @@
 /** Counts a deployment's round trips to a host, using real OpenSSH. Round trips are what makes a distant host slow. */
-import { readFileSync } from 'node:fs'
+import { appendFileSync, readFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
+import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
 import { renderers } from '../../renderers/index.ts'
@@ -36,7 +37,7 @@ function rendered(edition: 0 | 1): LabRendering {
   return renderLabSources(generateAgentLab(addresses, userInfo().username, edition))
 }
 
-/** Deploys and returns the requests sent to n2: the verb of each call, "connect" and "put". */
+/** Deploys and returns the requests sent to n2: the verb of each call, "connect", "put" and "put host.sh". */
 async function listRequests(lab: BenchmarkSshServers, target: LabRendering, token: string): Promise<readonly string[]> {
   const asked: string[] = []
   const ways = Object.fromEntries(Object.values(target.hosts).map(({ host, way }) => [host, way]))
@@ -44,13 +45,15 @@ async function listRequests(lab: BenchmarkSshServers, target: LabRendering, toke
     routes: ways,
     knownHosts: parseKnownHosts(lab.knownHosts),
     identity: { privateKey: readFileSync(lab.identity, 'utf8') },
-    dial: lab.dial,
+    dial(address, port) {
+      if (address === addresses.n2) asked.push('connect')
+      return lab.dial(address, port)
+    },
   })
   const counting: SshHostConnector = async (host, way) => {
     const note = (what: string) => {
       if (host === 'n2') asked.push(what)
     }
-    note('connect')
     const remote = await connect(host, way)
     return {
       ...remote,
@@ -59,7 +62,7 @@ async function listRequests(lab: BenchmarkSshServers, target: LabRendering, toke
         return remote.exec(command, stdin, ms, parts)
       },
       put: (files, ms) => {
-        note('put')
+        note(files.some(({ path }) => path.endsWith('/host.sh')) ? 'put host.sh' : 'put')
         return remote.put(files, ms)
       },
     }
@@ -86,18 +89,23 @@ async function listRequests(lab: BenchmarkSshServers, target: LabRendering, toke
 }
 
 real(
-  'a step makes at most twelve requests to its host, and a run without changes only inspects it',
+  'a step makes at most eleven requests and one login to its host, and a run without changes only inspects it',
   async ({ lab }: { lab: BenchmarkSshServers }) => {
-    await listRequests(lab, rendered(0), '1')
+    assert.ok((await listRequests(lab, rendered(0), '1')).includes('put host.sh'))
     const all = await listRequests(lab, rendered(1), '2')
     const [begin, end] = [all.indexOf('open'), all.indexOf('confirm') + 1]
     const step = all.slice(begin, end)
     // There are four probes, because a reloaded or restarted unit must keep running for its soak time.
     assert.equal([...new Set(step)], ['open', 'put', 'stage', 'arm', 'activate', 'connect', 'probe', 'confirm'])
-    assert.ok(step.length <= 12, step.join(', '))
+    assert.ok(step.length <= 11, step.join(', '))
+    assert.is(step.filter((request) => request === 'connect').length, 1)
     assert.equal(all.slice(0, begin), ['connect', 'inspect', 'lease', 'fence', 'inspect', 'look'])
     assert.equal(all.slice(end), ['inspect', 'prune', 'lease'])
     assert.equal(await listRequests(lab, rendered(1), '3'), ['connect', 'inspect'])
+
+    // A host with another script, even a damaged one, gets the upload again.
+    appendFileSync(join(lab.root('n2'), 'var/lib/quorate/host.sh'), '\n')
+    assert.ok((await listRequests(lab, rendered(0), '4')).includes('put host.sh'))
   },
 )
 

@@ -473,6 +473,7 @@ const tested: GuardTable['tested'] = {
     ['verb_stage: undoes) stage_undo', 'the generation that a rollback undoes cannot'],
     ['verb_stage: act | copied', 'a generation is not staged if an'],
     ['verb_stage: the stage command accepts only file', 'stage refuses an unknown input line'],
+    ['verb_stage: cannot copy the script', 'staging fails if the script is neither'],
     ['verb_stage: cannot sync the staged files to', 'a generation is not staged if its'],
     ['verb_stage: cannot mark the generation', 'staging fails if its marker cannot be'],
     ['stage_file: cannot process a guest configuration', 'a guest is not staged if its'],

@@ -1,6 +1,6 @@
 # Staging: stores the new files of a step and copies of the old ones in a generation, without changing the live files.
 
-# $1 generation. Creates its folder for the upload.
+# $1 generation. Creates its folder for the upload. Also reports the hash of the boot guard's script, which need not be uploaded again.
 verb_open() {
   check_fence
   refuse_unfinished_work repair
@@ -11,6 +11,7 @@ verb_open() {
   upload=$G
   [ -n "$R" ] || [ -z "${SUDO_UID-}" ] || create_sudo_upload_folder
   record folder "$upload"
+  [ -L "$S/host.sh" ] || [ ! -f "$S/host.sh" ] || ! hash_file "$S/host.sh" || record script "$content"
 }
 
 # A sudo user cannot write to /var/lib/quorate by SFTP. The upload goes to a folder in /run that this user owns, and import_sudo_uploads copies it from there.
@@ -50,7 +51,7 @@ remove_sudo_upload_folder() { [ -n "$R" ] || rm -rf "/run/quorate-upload-${G##*/
 #   boot SUBJECT       a file or unit whose change takes effect at the next boot
 #   rerun              the step's commands run again after a rollback at boot
 #   undoes GENERATION  a confirmed generation that this one rolls back; after the actions, oldest first
-#   sum NAME HASH      the hash of an uploaded file; it is checked, and not kept in the plan
+#   sum NAME HASH      the hash of an uploaded file; it is checked, and not kept in the plan. A missing host.sh is copied from the boot guard
 verb_stage() {
   check_fence
   select_generation "$1"
@@ -74,7 +75,10 @@ verb_stage() {
       print_file_line >>"$G/plan" || refuse state 'cannot write the plan'
       ;;
     fence) ;;
-    sum) expect_hash "$G/$2" "$3" ;;
+    sum)
+      [ "$2" != host.sh ] || [ -e "$G/$2" ] || cp "$S/$2" "$G/$2" || refuse state 'cannot copy the script that rolls the step back'
+      expect_hash "$G/$2" "$3"
+      ;;
     undoes) stage_undo "$2" >>"$G/plan" || refuse state 'cannot write the plan' ;;
     new | optional | replaced | cleanup | essential | act | copied | first | lockstep | folder | made | strange | among | origin | track | stops | untrack | state | boot | rerun | renew) printf '%s\n' "$line" >>"$G/plan" || refuse state 'cannot write the plan' ;;
     *) refuse input 'the stage command accepts only file, act, copied, first, new, optional, replaced, cleanup, essential, lockstep, folder, made, strange, among, origin, track, stops, untrack, state, boot, rerun, renew, undoes and sum' ;;

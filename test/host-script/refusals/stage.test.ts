@@ -45,6 +45,12 @@ refuses('a damaged upload of the rollback script is refused', {
   says: 'hash: host.sh was corrupted during the upload',
 })
 
+refuses('staging fails if the script is neither uploaded nor on the host', {
+  given: [opened],
+  call: ['stage g1', `sum host.sh ${contentSha256('whole')}`],
+  says: 'state: cannot copy the script',
+})
+
 refuses('a generation is not staged if its plan cannot be synced', {
   given: [opened, givenFailingProgram('sync', '*/plan.copy*')],
   call: 'stage g1',

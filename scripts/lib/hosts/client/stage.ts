@@ -152,24 +152,25 @@ const stageTimeoutMs = 60_000
 export async function uploadAndStageHostFiles(session: Session, request: FileStagingRequest): Promise<void> {
   const { host, generation, record } = request
   const options = { args: [generation], timeoutMs: stageTimeoutMs }
-  const folder = (await callVerb(session, host, 'open', options)).folder.path
+  const opened = await callVerb(session, host, 'open', options)
+  const folder = opened.folder.path
   const isGenerationFolder = folder.endsWith(`/var/lib/quorate/generations/${generation}`)
   if (!isGenerationFolder && folder !== `/run/quorate-upload-${generation}`)
     throw new Error(`${host} returned the unexpected folder "${folder}" for generation ${generation}`)
   const ownFiles = Object.entries({
     'host.sh': setScriptTimeoutFactor(fullHostShellScript, timeoutFactor(session, host)),
     ...(record !== null && { 'manifest.json': record.manifest, deployed: record.deployed }),
-  })
-  const uploads = ownFiles.map(([name, text]): SftpFileUpload => ({
-    path: join(folder, name),
-    content: Buffer.from(text),
-  }))
+  }).map(([name, text]) => ({ name, text, hash: sha256(text) }))
+  // The script is much larger than the other files of most steps, and the host can copy the one that it has.
+  const uploads = ownFiles
+    .filter(({ name, hash }) => name !== 'host.sh' || hash !== opened.script?.hash)
+    .map(({ name, text }): SftpFileUpload => ({ path: join(folder, name), content: Buffer.from(text) }))
   for (const [index, file] of request.files.entries()) {
     if (file.op === 'put' && typeof file.source !== 'string')
       uploads.push({ path: join(folder, 'new', String(index)), content: file.source })
   }
   await session.put(host, uploads, stageTimeoutMs)
-  const sums = ownFiles.map(([name, text]) => ['sum', name, sha256(text)])
+  const sums = ownFiles.map(({ name, hash }) => ['sum', name, hash])
   await callVerb(session, host, 'stage', { ...options, input: [...planLines(request), ...sums] })
 }
 

@@ -276,7 +276,7 @@ export const hostScriptVerbs = {
   }),
 
   // The phases of a step
-  open: fenced({ folder: requiredRecord({ path: nonEmptyField }) }),
+  open: fenced({ folder: requiredRecord({ path: nonEmptyField }), script: optionalRecord({ hash: sha256Field }) }),
   stage: fenced({ staged: done }),
   validate: unfenced('check the new files', {
     checked: requiredRecord({ on: enumField('real', 'copy') }),
