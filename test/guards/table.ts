@@ -211,7 +211,7 @@ const tested: GuardTable['tested'] = {
   'deployment/deploy': [
     ['preflightChecks: «refuseUnreviewedRollout» → () => {}', 'a rollout that differs from the reviewed one is refused'],
     ['refuseUnreviewedRollout', 'a rollout that differs from the reviewed one is refused'],
-    ['prepareStep: downMembers = «await assertStepSafeToStart(context, job)» → []', 'a step is refused if its group is unhealthy'],
+    ['prepareStep: «assertStepSafeToStart(context, job)», → []', 'a step is refused if its group is unhealthy'],
     ['runPhases: «return rollBack(problem»', 'a change that fails its probe is rolled back'],
   ],
   'host-script/host': [
