@@ -104,7 +104,13 @@ test("the other hosts learn a guest's name while it is created for its firewall"
   assert.equal(first.toSorted(), ['dnsmasq@web', 'firewall.open@cam', 'hosts@n1', 'hosts@n2', 'hosts@n3', 'hosts@web'])
 })
 
-test('they wait for a guest that is a server', () => {
+test('Prometheus gets its new target only once the guest exists, so that no alert fires', () => {
+  const prometheus = 'services/prometheus.yaml: { network: lan, servers: [web], exporters: [all] }'
+  const waves = planWaves([prometheus, firewall], [guest('10.9.0.21')])
+  assert.ok(waves.findIndex((wave) => wave.some(({ part }) => part === 'prometheus.server')) > 0)
+})
+
+test('the names also wait for a guest that is a server', () => {
   const server = 'services/dnsmasq.yaml: { servers: { cam: {} } }'
   const waves = planWaves([dnsmasq, firewall, hostsFile], [guest('10.9.0.21'), server])
   const findWave = (part: string) => waves.findIndex((wave) => wave.some((step) => step.part === part))

@@ -86,7 +86,7 @@ export function planRollout(
   const phases = assignRetryPhases(model, byRisk, precedence, options)
   const defaultOrder = byRisk.toSorted((a, b) => (phases.get(a) ?? 0) - (phases.get(b) ?? 0))
   const order = findSafeStepOrder(model, defaultOrder, precedence, options) ?? defaultOrder
-  const packed = buildWaves(model, order, phases, renderers, options, applications)
+  const packed = buildWaves(model, order, phases, options, applications)
   const finalized = finalizeDraftRolloutSteps(model, packed, renderers, options, applications.explain)
   if (finalized.refusals.length > 0) return refusedPlan(finalized.refusals)
 

@@ -1,5 +1,5 @@
 /** Creating a guest takes from 15 seconds to minutes. This finds the steps that can run meanwhile. */
-import type { GuestCreationPlan, Id, PerHost, Renderer } from '../../../../renderers/renderer.ts'
+import type { GuestCreationPlan, Id, PerHost } from '../../../../renderers/renderer.ts'
 import { isCustomPart, layers } from '../../../../renderers/shared/model/part.ts'
 import { groupsOfMembers, type PlannerModel } from '../planner-model.ts'
 import { writtenHosts, type GuestToCreate } from '../rollout.ts'
@@ -8,7 +8,6 @@ import { isLowRiskStep, isNonDisruptiveStep } from '../safety/step-risk.ts'
 import { isPartOfApps } from '../steps/application-steps.ts'
 import type { DraftStep } from '../steps/draft.ts'
 import { createNeededGuestLookup, findNewGuests, listFulfilledIds, mapGuestPrerequisites } from '../steps/new-guests.ts'
-import { findReloadChecks } from '../steps/reload-checks.ts'
 
 /** Lists the `guests`, each with the steps after which its creation can start, if that is before its own first wave. */
 export function scheduleCreations(
@@ -79,12 +78,11 @@ function listProvidedIds(model: PlannerModel, draft: DraftStep): ReadonlySet<Id>
 
 /**
  * Steps that open access run before all others. On a new guest, such a step also waits for the creation. So the steps
- * that only make the guest known to other hosts share its wave. Returns a function that adapts a step's locks.
+ * that only tell other hosts its name share its wave. Returns a function that adapts a step's locks.
  */
 export function overlapFirstGuestSteps(
   model: PlannerModel,
   drafts: readonly DraftStep[],
-  renderers: readonly Renderer[],
 ): (locks: StepLocks, draft: DraftStep) => StepLocks {
   const guests = findNewGuests(model.before.rendering, model.after.rendering)
   const isOnNewGuest = (draft: DraftStep) => writtenHosts(draft).some((host) => Object.hasOwn(guests, host))
@@ -98,9 +96,10 @@ export function overlapFirstGuestSteps(
   if (opening.length === 0 || !opening.every(isOnNewGuest) || addsServer) return (locks) => locks
 
   const findNeededGuests = createNeededGuestLookup(guests)
-  const proofs = findReloadChecks(model, [drafts], renderers)
+  // A scrape target waits, because its alert would fire while a VM is still being created.
   const mayOvertake = (draft: DraftStep) =>
-    (proofs.get(draft)?.isRecordsOnly === true || (draft.layer === layers.nameServices && !isCustomPart(draft.part))) &&
+    draft.layer === layers.nameServices &&
+    !isCustomPart(draft.part) &&
     isPlainChange(draft) &&
     isNonDisruptiveStep(model, draft) &&
     findNeededGuests(draft.writes).length === 0

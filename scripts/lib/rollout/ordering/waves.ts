@@ -13,7 +13,7 @@ import { isLowRiskStep } from '../safety/step-risk.ts'
 import type { PlannerOptions } from '../planner-options.ts'
 import { findSshAccessChanges } from '../safety/ssh-access.ts'
 import { createNewGuestPrerequisiteLookup } from '../steps/new-guests.ts'
-import type { Group, Renderer } from '../../../../renderers/renderer.ts'
+import type { Group } from '../../../../renderers/renderer.ts'
 import type { SshAccessChange } from '../rollout.ts'
 import { layers } from '../../../../renderers/shared/model/part.ts'
 import { batchGuestSteps, type BatchMembership } from './batches.ts'
@@ -36,7 +36,6 @@ export function buildWaves(
   model: PlannerModel,
   safeOrder: readonly DraftStep[],
   retryPhases: ReadonlyMap<DraftStep, number>,
-  renderers: readonly Renderer[],
   options: PlannerOptions,
   { rules, locks: applicationLocks }: Pick<ApplicationOrder, 'rules' | 'locks'>,
 ): DraftWaves {
@@ -50,7 +49,7 @@ export function buildWaves(
   const settingsLocks = orderGuestSettings(model, ordered).locks
   const prerequisites = createNewGuestPrerequisiteLookup(model)
   const relaxForSoak = shareSoaks(model, ordered, rules)
-  const relaxForCreation = overlapFirstGuestSteps(model, ordered, renderers)
+  const relaxForCreation = overlapFirstGuestSteps(model, ordered)
   const claims = new Map<DraftStep, StepLocks>()
   for (const draft of ordered) {
     const touched = accessChanges.get(draft) ?? []
