@@ -3,7 +3,18 @@
 # $1 name. Whether the application works now. It names every service with a problem, because a deployment compares them.
 verb_health() {
   select_containers "$1"
-  report_problems "$(print_missing_services)$NL$(for_each_wanted print_lasting_problem)" all
+  report_health
+}
+
+report_health() { report_problems "$(print_missing_services)$NL$(for_each_wanted print_lasting_problem)" all; }
+
+# $1 … names. Prints those for which "health" finds no problem, but asks Docker only once for all of them.
+verb_healthy() {
+  by_project=$(inspect_all container "{{index .Config.Labels \"com.docker.compose.project\"}} $container_format" \
+    ps --all --quiet --no-trunc --filter label=com.docker.compose.oneoff=False) || exit 1
+  for each_app; do
+    if (select_deployed_app "$each_app" && containers=$(printf '%s\n' "$by_project" | sed -n "s/^$project //p") && report_health) >/dev/null; then echo "$each_app"; fi
+  done
 }
 
 # $1 name, $2 the seconds for a health check, if the caller waits longer than that for other containers. Whether the last "up" has ended well.
@@ -22,12 +33,16 @@ verb_logs() {
 }
 
 select_containers() {
+  select_deployed_app "$1"
+  excused=$(print_values excused "$state/last")
+  list_containers "$project"
+}
+
+select_deployed_app() {
   select_app "$1"
   [ -f "$definition" ] || fail "$1 is not deployed on this host"
   wanted=$(print_values service "$definition")
   services=$(printf '%s\n' "$wanted" | cut -d ' ' -f 1)
-  excused=$(print_values excused "$state/last")
-  list_containers "$project"
 }
 
 for_each_wanted() { for_each_container run_if_wanted "$@"; }
@@ -35,6 +50,7 @@ run_if_wanted() { ! has_line "$service" "$services" || "$@"; }
 
 # $1 lines that start with "waiting" or "final". The former are left out if there is a final one, unless $2 is "all".
 report_problems() {
+  [ "$1" != "$NL" ] || return 0
   problems=$(printf '%s\n' "$1" | grep '^final ') && exit_code=3 || { problems=$(printf '%s\n' "$1" | grep '^waiting ') && exit_code=1; } || return 0
   [ "${2-}" != all ] || problems=$(printf '%s\n' "$1" | grep .)
   printf '%s\n' "$problems" | cut -d ' ' -f 2-

@@ -61,16 +61,29 @@ locate_mounts() {
       }'
 }
 
-# Another project may mount a link to our data, or a share that hangs.
 resolve_links() {
+  foreign_places=
   while IFS=$TAB read -r role kind place rest; do
     case $role:$kind:$place/ in
-    foreign:*) resolved=$(print_real_path "$place" timeout -s KILL 2) && place=$resolved ;;
+    foreign:*) foreign_places=$foreign_places$R$place$NL && continue ;;
     own:volume:* | own:bind:"$home"/* | own:bind:"$real_home"/*) place=$(print_real_path "$place") ;;
     esac
     printf '%s\t%s\t%s\t%s\n' "$role" "$kind" "$place" "$rest"
   done
+  [ -z "$foreign_places" ] || resolve_foreign_links | while IFS= read -r place; do printf 'foreign\t-\t%s\n' "$place"; done
 }
+
+# Another project may mount a link to our data, or a share that hangs. Only if one call does not resolve all places in time, each gets its own.
+resolve_foreign_links() (
+  IFS=$NL
+  # shellcheck disable=SC2086
+  if resolved=$(timeout -s KILL 2 realpath -m -- $foreign_places); then
+    real_root=${R:+$(realpath -- "$R")}
+    for place in $resolved; do printf '%s\n' "${place#"$real_root"}"; done
+  else
+    for place in $foreign_places; do print_real_path "${place#"$R"}" timeout -s KILL 2 || printf '%s\n' "${place#"$R"}"; done
+  fi
+)
 
 # A mount above the project's folder, as a monitor or a backup program has, does not make the data shared.
 # shellcheck disable=SC2016

@@ -4,6 +4,7 @@ import type { TabSeparatedFields } from './script-call.ts'
 import { describeProbeFailure, type CommandResult } from './probe-failure.ts'
 import type { Session } from './session.ts'
 import { runProbeCommands } from './client/commands.ts'
+import { combineHealthQueries } from './application-health.ts'
 
 /** The commands requested for one host in the same event loop turn. */
 interface CommandBatch {
@@ -39,7 +40,9 @@ function currentBatch(host: string, session: Session): CommandBatch {
   const runs = new Map<string, TabSeparatedFields>()
   const results = new Promise<void>((resolve) => setImmediate(resolve)).then(async () => {
     batches.delete(host)
-    const outputs = await runProbeCommands(session, host, [...runs.values()])
+    const outputs = await combineHealthQueries([...runs.values()], (commands) =>
+      runProbeCommands(session, host, commands),
+    )
     return new Map([...runs.keys()].map((key, index) => [key, outputs[index] as CommandResult]))
   })
   const batch = { runs, results }
