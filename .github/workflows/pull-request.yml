@@ -41,9 +41,7 @@ jobs:
       - name: Check the lab
         run: |
           mkdir -p "$RUNNER_TEMP/review"
-          # Exit code 1 means that the lab has errors. The second run annotates the affected lines.
-          node_modules/.bin/quorate check --json >"$RUNNER_TEMP/review/problems.json" || [ "$?" = 1 ]
-          node_modules/.bin/quorate check
+          node_modules/.bin/quorate check --save-json "$RUNNER_TEMP/review/problems.json"
 
       # The files go into an archive, because an artifact leaves out hidden files, and cannot have a name such as "eth0:1".
       - name: Render every host
@@ -54,15 +52,14 @@ jobs:
       - name: Show what changes
         run: |
           set -o pipefail
-          node_modules/.bin/quorate diff --base "$BASE" --json >"$RUNNER_TEMP/review/changes.json"
-          node_modules/.bin/quorate diff --base "$BASE" --format markdown | tee "$RUNNER_TEMP/review/changes.md"
+          node_modules/.bin/quorate diff --base "$BASE" --save-json "$RUNNER_TEMP/review/changes.json" --format markdown |
+            tee "$RUNNER_TEMP/review/changes.md"
 
       - name: Show the rollout
         run: |
           set -o pipefail
-          # Exit code 4 means that the rollout is refused. The second run prints the reason.
-          node_modules/.bin/quorate plan --base "$BASE" --json >"$RUNNER_TEMP/review/rollout.json" || [ "$?" = 4 ]
-          node_modules/.bin/quorate plan --base "$BASE" --verbose | tee "$RUNNER_TEMP/review/plan.txt"
+          node_modules/.bin/quorate plan --base "$BASE" --save-json "$RUNNER_TEMP/review/rollout.json" --verbose |
+            tee "$RUNNER_TEMP/review/plan.txt"
 
       - name: Write the job summary
         id: summary

@@ -21,14 +21,16 @@ export function createRedactingTerminal(terminal: TerminalOutput): RedactingTerm
   let matcher = createSecretMasker(maskedSecrets)
   const plaintextValues: string[] = []
   let hide = createValueHider(plaintextValues)
+  const redact = (text: string) => hide(matcher.mask(text))
   return {
     colour: terminal.colour,
     wrapColumns: terminal.wrapColumns,
     columns: terminal.columns,
     live: terminal.live,
     printedWarnings: terminal.printedWarnings ?? new Set(),
-    out: (text) => terminal.out(hide(matcher.mask(text))),
-    note: (text) => terminal.note(hide(matcher.mask(text))),
+    out: (text) => terminal.out(redact(text)),
+    note: (text) => terminal.note(redact(text)),
+    redact,
     hideValues(values) {
       plaintextValues.push(...values)
       hide = createValueHider(plaintextValues)

@@ -7,7 +7,7 @@
  */
 import { findOtherRisks, listChangeRisks, type ChangeRisks } from '../lib/analysis/plan-with-effects.ts'
 import { listRenderedFileChanges, type FileChange } from '../lib/bundle/compare.ts'
-import type { LabProblemReporter } from '../lib/bundle/load-lab.ts'
+import type { LabProblemReporter, LoadedLab } from '../lib/bundle/load-lab.ts'
 import {
   compareLoadedLab,
   loadWorkingTreeLab,
@@ -43,6 +43,8 @@ interface ReviewOptions {
   readonly verbose?: boolean
   /** Compares an unchanged lab with itself, even if no deployment is recorded. */
   readonly assumesDeployed?: boolean
+  /** The working tree's lab, if the caller has it already. */
+  readonly loaded?: LoadedLab
 }
 
 interface ReviewContext {
@@ -73,7 +75,7 @@ export async function compareLabForReview(
   report: LabProblemReporter,
 ): Promise<ReviewComparison> {
   const { verbose = false } = options
-  const lab = await loadWorkingTreeLab(options.lab, { ...report, warnings: verbose })
+  const lab = await loadWorkingTreeLab(options.lab, { ...report, warnings: verbose }, options.loaded)
   const comparison = await compareWorkingTree(lab, options, report)
   if (!verbose) reportWarnings(lab, comparison.sides, report)
   return comparison

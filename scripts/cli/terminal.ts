@@ -19,6 +19,8 @@ export interface TerminalOutput {
   readonly printedWarnings?: Set<string>
   /** Hides these plaintext secrets of the lab in all further output. */
   readonly hideValues?: ((values: readonly string[]) => void) | undefined
+  /** Hides the secrets that `out` would hide, in text that goes to a file. */
+  readonly redact?: (text: string) => string
   /** Also shows problems as annotations on their source lines, if the environment supports that. */
   show?(problems: readonly Problem[]): void
 }

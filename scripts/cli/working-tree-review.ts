@@ -2,15 +2,18 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { runCheckCommand } from '../commands/check.ts'
-import { runDiffCommand } from '../commands/diff.ts'
+import { printCheck } from '../commands/check.ts'
+import { printDiff } from '../commands/diff.ts'
 import { readReviewFolder } from '../lib/review/github/review-folder.ts'
-import { runPlanCommand } from '../commands/plan.ts'
+import { printPlan } from '../commands/plan.ts'
 import type { TerminalOutput } from './terminal.ts'
-import type { CliCommandHandler } from './commands/add-command.ts'
+import { renderLabFolder } from '../lib/bundle/load-lab.ts'
+import type { ExitCode } from '../lib/failure.ts'
+import { locateLab } from './lab-folder.ts'
+import { compareLabForReview } from './review-comparison.ts'
 
 /**
- * Runs check, diff and plan and collects their output. Errors in the lab definition become part of the review. All
+ * Collects the output of check, diff and plan, which share one rendering of each lab. Errors in the lab definition become part of the review. All
  * other errors are thrown.
  */
 export async function buildWorkingTreeReview(
@@ -20,25 +23,21 @@ export async function buildWorkingTreeReview(
 ): ReturnType<typeof readReviewFolder> {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-review-'))
   const options = { lab, format: 'json', json: true, ...(base !== undefined && { base }) } as const
-  const capture = async (name: string, command: CliCommandHandler<typeof options>) => {
+  const { colour, columns, live, hideValues } = terminal
+  const report = { colour, columns, live, hideValues, note: (text: string) => terminal.note(text) }
+  const capture = async (name: string, print: (output: TerminalOutput) => Promise<ExitCode>) => {
     const chunks: string[] = []
-    const { colour, columns, live, hideValues } = terminal
-    const note = (text: string) => terminal.note(text)
-    const exit = await command(options, {
-      colour,
-      columns,
-      live,
-      hideValues,
-      note,
-      out: (text) => void chunks.push(text),
-    })
+    const exit = await print({ ...report, out: (text) => void chunks.push(text) })
     await writeFile(join(folder, `${name}.json`), chunks.join(''))
     return exit
   }
   try {
-    if ((await capture('problems', runCheckCommand)) === 0) {
-      await capture('changes', runDiffCommand)
-      await capture('rollout', runPlanCommand)
+    const location = await locateLab(lab)
+    const loaded = await renderLabFolder(location.folder, location.repoRoot, location.renderers)
+    if ((await capture('problems', (output) => printCheck({ ...location, ...loaded }, options, output))) === 0) {
+      const comparison = await compareLabForReview({ ...options, loaded }, report)
+      await capture('changes', (output) => printDiff(comparison, options, output))
+      await capture('rollout', (output) => printPlan(comparison, options, output))
     }
     return await readReviewFolder(folder)
   } finally {

@@ -1,6 +1,6 @@
 /** `quorate check`: reports all problems of a lab in one run. */
 import { collectFaultToleranceAdvice } from '../lib/analysis/evaluate-requirements.ts'
-import { renderLabFolder } from '../lib/bundle/load-lab.ts'
+import { renderLabFolder, type LoadedLab } from '../lib/bundle/load-lab.ts'
 import type { LabRendering } from '../lib/bundle/rendering.ts'
 import { isCopiedToHosts } from '../lib/definition/read-sources.ts'
 import { unique } from '../../renderers/shared/collections.ts'
@@ -15,24 +15,36 @@ import {
 } from '../lib/review/text/requirements-text.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { printResult } from '../cli/print-result.ts'
+import { printResult, saveJson } from '../cli/print-result.ts'
 import { pluralize } from '../../renderers/shared/words.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { addLateFindings } from '../cli/late-findings.ts'
 import { acceptsWarning, formatAcceptance, unusedAcceptanceRule } from '../lib/definition/accepted-warnings.ts'
 import { wrapLines } from '../lib/wrap-lines.ts'
-import { locateLab } from '../cli/lab-folder.ts'
+import { locateLab, type LabLocation } from '../cli/lab-folder.ts'
 
 export interface CheckCommandOptions extends LabCommandOptions {
   /** Also validate the rendered files with the daemons' own config checkers. */
   readonly daemons?: boolean
   /** Treat a checker that is not installed as an error. */
   readonly requireCheckers?: boolean
+  /** A file that also gets the JSON document. */
+  readonly saveJson?: string
 }
 
 /** Prints the problems and the status of the requirements. Returns 1 if any problem is an error. */
 export async function runCheckCommand(options: CheckCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
-  const { definition, requirements, advice } = await runChecks(options)
+  const location = await locateLab(options.lab)
+  const loaded = await renderLabFolder(location.folder, location.repoRoot, location.renderers)
+  return await printCheck({ ...location, ...loaded }, options, terminal)
+}
+
+export async function printCheck(
+  loaded: LabLocation & LoadedLab,
+  options: CheckCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
+  const { definition, requirements, advice } = await runChecks(loaded, options)
   const { problems } = definition
   const exit = problems.some(({ severity }) => severity === 'error') ? 1 : 0
   const formatText = () => {
@@ -41,6 +53,7 @@ export async function runCheckCommand(options: CheckCommandOptions, terminal: Te
     return formatLabProblems(definition, terminal) + wrapLines(summary, terminal.wrapColumns ?? Infinity)
   }
   const document = { format: 1, lab: definition.lab?.name ?? null, files: definition.files, problems, requirements }
+  if (options.saveJson !== undefined) saveJson(terminal, options.saveJson, document)
   printResult(terminal, options.json && document, formatText, exit)
   terminal.show?.(problems)
   return exit
@@ -53,10 +66,9 @@ interface CheckResult {
   readonly advice: readonly Problem[]
 }
 
-async function runChecks(options: CheckCommandOptions): Promise<CheckResult> {
+async function runChecks(loaded: LabLocation & LoadedLab, options: CheckCommandOptions): Promise<CheckResult> {
   const { daemons = false, requireCheckers = false } = options
-  const { folder, repoRoot, renderers } = await locateLab(options.lab)
-  const { definition, rendering, sources } = await renderLabFolder(folder, repoRoot, renderers)
+  const { folder, repoRoot, renderers, definition, rendering, sources } = loaded
   const { lab, locate } = definition
   if (lab === null || rendering === null) return { definition, requirements: null, advice: [] }
   const late = await addLateFindings({ lab, definition, rendering, sources, repoRoot, renderers })

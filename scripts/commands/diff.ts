@@ -10,14 +10,14 @@ import { formatFileDiffs } from '../lib/review/text/changes-text.ts'
 import { formatNetworkReachabilityDiff } from '../lib/review/text/reachability-text.ts'
 import { diffTopology, type TopologyDiff } from '../lib/review/markdown/topology-diff.ts'
 import { labMermaidDiagram } from '../lib/review/markdown/mermaid.ts'
-import { compareLabForReview } from '../cli/review-comparison.ts'
+import { compareLabForReview, type ReviewComparison } from '../cli/review-comparison.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import type { Renderer } from '../../renderers/renderer.ts'
 import type { ValidLab } from '../lib/bundle/load-lab.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { KnownWarning } from '../lib/review/review-data.ts'
-import { printJsonLine } from '../cli/print-result.ts'
+import { printJsonLine, saveJson } from '../cli/print-result.ts'
 import { unlessEmpty } from '../../renderers/shared/collections.ts'
 import { selectFilteredTraffic } from '../lib/review/actual-effects.ts'
 import { markDestroyedGuests } from '../lib/review/guest-diffs.ts'
@@ -26,19 +26,31 @@ export interface DiffCommandOptions extends LabCommandOptions {
   /** The revision to compare with. Defaults to the merge base with the main branch. */
   readonly base?: string
   readonly format: 'text' | 'markdown' | 'mermaid' | 'json'
+  /** A file that also gets the JSON document. */
+  readonly saveJson?: string
 }
 
 /** Prints the changes from the base revision to the working tree. */
 export async function runDiffCommand(options: DiffCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
-  const { sides, changeBase, undeployed, note } = await compareLabForReview(options, terminal)
+  return await printDiff(await compareLabForReview(options, terminal), options, terminal)
+}
+
+export async function printDiff(
+  comparison: ReviewComparison,
+  options: DiffCommandOptions,
+  terminal: TerminalOutput,
+): Promise<ExitCode> {
+  const { sides, changeBase, undeployed, note } = comparison
   const { before, after, changes, base, labs, baseLab, renderers } = sides
   const diffs = buildFileDiffs(before, after, changes)
   // Changes in reachability can be computed only if the previous lab is available.
   const [oldLab, newLab] = labs.length === 1 || baseLab === null ? [] : [baseLab, labs[1]]
   const reach = oldLab === undefined || newLab === undefined ? undefined : diffAllowedTraffic(oldLab, newLab, renderers)
-  if (options.json || options.format === 'json') {
+
+  const isJson = options.json || options.format === 'json'
+  if (isJson || options.saveJson !== undefined) {
     const sinceDeployed = await commitsSinceDeployment(options.lab, changeBase)
-    printJsonLine(terminal, {
+    const document = {
       format: 1,
       lab: after.lab,
       base,
@@ -51,9 +63,12 @@ export async function runDiffCommand(options: DiffCommandOptions, terminal: Term
       baseWarnings: sides.loadedBase && unlessEmpty(await listWarnings(sides.loadedBase, options.lab, renderers)),
       undeployedBase: undeployed,
       unsetSecrets: unlessEmpty(Object.keys(after.secrets).filter((id) => after.secrets[id]?.fingerprint === 'unset')),
-    })
-    return 0
+    }
+    if (options.saveJson !== undefined) saveJson(terminal, options.saveJson, document)
+    if (isJson) printJsonLine(terminal, document)
   }
+  if (isJson) return 0
+
   if (oldLab !== undefined && newLab !== undefined) terminal.note(describeRenamedHosts(oldLab, newLab))
   terminal.note(`${base.note ?? `compared with ${base.commit?.slice(0, 7)}`}\n`)
   if (note !== '') terminal.note(note)

@@ -7,11 +7,11 @@ import type { ExitCode } from '../lib/failure.ts'
 import { buildPlanJsonOutput } from '../lib/review/rollout-document.ts'
 import { rolloutMermaidDiagram } from '../lib/review/markdown/mermaid.ts'
 import { formatRolloutPlan } from '../lib/review/text/rollout-text.ts'
-import { compareLabForReview } from '../cli/review-comparison.ts'
+import { compareLabForReview, type ReviewComparison } from '../cli/review-comparison.ts'
 import { readableColumns, wrapLines } from '../lib/wrap-lines.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { printResult } from '../cli/print-result.ts'
+import { printResult, saveJson } from '../cli/print-result.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { addPredictedDuration } from '../lib/review/predict-duration.ts'
 import { markDestroyedGuests } from '../lib/review/guest-diffs.ts'
@@ -23,6 +23,8 @@ export interface PlanCommandOptions extends LabCommandOptions {
   readonly base?: string
   readonly format: 'text' | 'mermaid' | 'json'
   readonly verbose?: boolean
+  /** A file that also gets the JSON document. */
+  readonly saveJson?: string
 }
 
 /**
@@ -30,9 +32,15 @@ export interface PlanCommandOptions extends LabCommandOptions {
  * that the hosts will refuse. Throws a FailureError if the lab cannot be rendered.
  */
 export async function runPlanCommand(options: PlanCommandOptions, output: TerminalOutput): Promise<ExitCode> {
-  const columns = readableColumns(output.columns)
-  const terminal = { ...output, wrapColumns: columns, note: (text: string) => output.note(wrapLines(text, columns)) }
-  const { sides, note } = await compareLabForReview(options, terminal)
+  return await printPlan(await compareLabForReview(options, wrapNotes(output)), options, output)
+}
+
+export async function printPlan(
+  { sides, note }: ReviewComparison,
+  options: PlanCommandOptions,
+  output: TerminalOutput,
+): Promise<ExitCode> {
+  const terminal = wrapNotes(output)
   const { before, after, base, labs } = sides
   if (base.note !== null) terminal.note(`${base.note}\n`)
   const [oldLab, newLab] = labs
@@ -43,7 +51,7 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
   const effects = qualifyReusedVmids(found, after, abandoned)
   const result = addPredictedDuration(planned, sides)
   const textOptions = {
-    columns,
+    columns: terminal.wrapColumns,
     colour: terminal.colour,
     from: base.commit?.slice(0, 7) ?? null,
     to: await describeCurrentRevision(findRepoRoot(options.lab)),
@@ -53,10 +61,16 @@ export async function runPlanCommand(options: PlanCommandOptions, output: Termin
     verbose: options.verbose === true,
   }
   const isJson = options.json || options.format === 'json'
-  const document = isJson && buildPlanJsonOutput(result, before.hosts, after, effects, edits)
+  const buildDocument = () => buildPlanJsonOutput(result, before.hosts, after, effects, edits)
+  if (options.saveJson !== undefined) saveJson(output, options.saveJson, buildDocument())
   const formatText = () =>
     options.format === 'mermaid' && result.kind === 'rollout'
       ? rolloutMermaidDiagram(result.rollout)
       : formatRolloutPlan(result, { ...textOptions, effects, edits })
-  return printResult(output, document, formatText, result.kind === 'rollout' ? 0 : 4)
+  return printResult(output, isJson && buildDocument(), formatText, result.kind === 'rollout' ? 0 : 4)
+}
+
+function wrapNotes(output: TerminalOutput): TerminalOutput & { readonly wrapColumns: number } {
+  const wrapColumns = readableColumns(output.columns)
+  return { ...output, wrapColumns, note: (text) => output.note(wrapLines(text, wrapColumns)) }
 }

@@ -92,6 +92,21 @@ async function storeSecret(help: string, value: string): Promise<void> {
   )
 }
 
+inLab('--save-json writes the document of --json, and hides the same values', async ({ repository }) => {
+  const files = { 'lab/lab.yaml': accepted, 'lab/files/n1/etc/app.conf': `password = ${first}\n` }
+  await repository.write({ ...files, ...item(`title: for ${first}, files: [/etc/app.conf, /etc/${first}]`) })
+  await repository.write({ [`lab/files/n1/etc/${first}`]: 'text\n', 'node_modules/saved.json': '' })
+
+  for (const command of [['check'], ['diff', '--base', 'HEAD'], ['plan', '--base', 'HEAD']]) {
+    const { out } = await quorate([...command, '--save-json', 'node_modules/saved.json'])
+    assert.is(out, (await quorate(command)).out)
+    const saved = await repository.read('node_modules/saved.json')
+    assertHidden(saved, command.join(' '))
+    assert.equal(JSON.parse(saved), JSON.parse((await quorate([...command, '--json'])).out))
+  }
+  assert.is((await quorate(['check', '--save-json', 'missing/saved.json'])).exit, 2)
+})
+
 inLab('no output shows an accepted secret when it is added, changed or removed', async ({ repository }) => {
   const commands = `onChange: [{ run: [app, --password, ${word}] }], onRemove: [{ run: [mysql, -p${word}] }],
     probe: [{ title: up, run: [curl, '-u me:${word} localhost'] }]`

@@ -18,6 +18,7 @@ export function registerReviewCliCommands(addCommand: RegisterCliCommand, isWork
       false,
     )
     .option('--require-checkers', 'like --daemons, but fail if a checker is not installed', false)
+    .addOption(saveJsonOption())
 
   const loadRender = async () => wrap((await import('../../commands/render.ts')).runRenderCommand)
   add('render', "write the hosts' files to a folder", 'render --out out', loadRender)
@@ -31,6 +32,7 @@ export function registerReviewCliCommands(addCommand: RegisterCliCommand, isWork
       'revision to compare with (default: the merge base with the main branch or, if nothing differs from that, the deployed commit)',
     )
     .addOption(formatOption(['text', 'markdown', 'mermaid', 'json']))
+    .addOption(saveJsonOption())
 
   const loadPlan = async () => wrap((await import('../../commands/plan.ts')).runPlanCommand)
   add('plan', 'show the steps for a change, without connecting to the hosts', 'plan --base main', loadPlan)
@@ -40,6 +42,7 @@ export function registerReviewCliCommands(addCommand: RegisterCliCommand, isWork
     )
     .addOption(formatOption(['text', 'mermaid', 'json']))
     .option('--verbose', 'list the steps wave by wave, with the reasons for their order', false)
+    .addOption(saveJsonOption())
 
   const loadFailures = async () => (await import('../../commands/failures.ts')).runFailuresCommand
   add('failures', 'show what breaks if a host fails, and how to fix it', 'failures', loadFailures)
@@ -98,6 +101,10 @@ function withAnnotations<Options extends { readonly json: boolean; readonly form
     const annotate = await createGitHubAnnotationPrinter()
     return await handler(options, { ...terminal, show: (problems) => annotate(buildGitHubAnnotations(problems)) })
   }
+}
+
+function saveJsonOption(): Option {
+  return new Option('--save-json <file>', 'also write the document of --json to this file')
 }
 
 export function registerGitHubCliCommands(add: RegisterCliCommand): void {

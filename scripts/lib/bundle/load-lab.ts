@@ -88,7 +88,12 @@ export async function loadValidLabOrThrow(
   report: LabProblemReporter,
   options: LoadOptions = {},
 ): Promise<ValidLab> {
-  const { sources, definition, rendering } = await renderLabFolder(labFolder, repoRoot, renderers, options)
+  return requireValidLab(await renderLabFolder(labFolder, repoRoot, renderers, options), labFolder, report)
+}
+
+/** Like `loadValidLabOrThrow`, for a lab that has been loaded. */
+export function requireValidLab(loaded: LoadedLab, labFolder: string, report: LabProblemReporter): ValidLab {
+  const { sources, definition, rendering } = loaded
   report.hideValues?.(definition.valuesToHide)
   const silent = definition.problems.length === 0 || (rendering !== null && report.warnings === false)
   if (!silent) report.note(formatLabProblems(definition, report))

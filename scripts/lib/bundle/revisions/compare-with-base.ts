@@ -5,7 +5,14 @@ import { loadServiceRenderers } from '../../definition/load-renderers.ts'
 import { fingerprintsAfterSopsKeyRotation } from '../../definition/secrets-file.ts'
 import { quoratePackageRoot, findRepoRoot } from '../../roots.ts'
 import { listRenderedFileChanges, type FileChange } from '../compare.ts'
-import { loadValidLabOrThrow, type LabProblemReporter, type ValidLab } from '../load-lab.ts'
+import {
+  loadValidLabOrThrow,
+  renderLabFolder,
+  requireValidLab,
+  type LabProblemReporter,
+  type LoadedLab,
+  type ValidLab,
+} from '../load-lab.ts'
 import {
   findGuestRenames,
   renameGuestsInRendering,
@@ -63,12 +70,16 @@ export interface WorkingTreeLab {
   readonly current: ValidLab
 }
 
-/** Throws a FailureError (exit 1) if the lab has errors. */
-export async function loadWorkingTreeLab(folder: string, report: LabProblemReporter): Promise<WorkingTreeLab> {
+/** Throws a FailureError (exit 1) if the lab has errors. `loaded` is the folder's lab, if the caller has it already. */
+export async function loadWorkingTreeLab(
+  folder: string,
+  report: LabProblemReporter,
+  loaded?: LoadedLab,
+): Promise<WorkingTreeLab> {
   const lab = resolve(folder)
   const repoRoot = findRepoRoot(lab)
   const renderers = await loadServiceRenderers(repoRoot)
-  const current = await loadValidLabOrThrow(lab, repoRoot, renderers, report)
+  const current = requireValidLab(loaded ?? (await renderLabFolder(lab, repoRoot, renderers)), lab, report)
   return { repoRoot, labPath: relative(repoRoot, lab).split(sep).join('/'), renderers, current }
 }
 
