@@ -37,6 +37,8 @@ export interface GithubLabOptions {
   readonly version?: QuorateVersion
   /** Added to what `init` wrote, before the hosts start. */
   readonly files?: Files
+  /** Starts other hosts in `folder` than the fresh installations that the clone's lab describes. */
+  readonly startHosts?: (clone: TemporaryRepository, folder: string) => Promise<SimulatedLab>
 }
 
 export interface PullRequest {
@@ -93,7 +95,8 @@ export class GithubLab {
   #pullRequests = 100
 
   /** The clone has what `init` wrote and the hosts' keys. Nothing is committed yet. */
-  static async start({ version = 'current', files = {} }: GithubLabOptions): Promise<GithubLab> {
+  static async start(options: GithubLabOptions): Promise<GithubLab> {
+    const { version = 'current', files = {}, startHosts = startFreshHosts } = options
     const installed = findInstalledLabs()
     const home = mkdtempSync(join(tmpdir(), 'quorate-github-'))
     symlinkSync(installed, join(home, 'installed'))
@@ -102,9 +105,7 @@ export class GithubLab {
     cpSync(join(installed, version), clone.folder, { recursive: true, filter })
     symlinkSync(join(installed, version, 'node_modules'), join(clone.folder, 'node_modules'))
     await clone.write({ ...files, '.git/info/exclude': 'node_modules\n' })
-    const terminal = { note: () => {}, colour: false, warnings: false }
-    const rendering = await renderLabOrThrow(join(clone.folder, 'lab'), clone.folder, renderers, terminal)
-    const hosts = await startSimulatedLab({ rendering, folder: join(home, 'hosts'), pace: 1 })
+    const hosts = await startHosts(clone, join(home, 'hosts'))
     await clone.write({ 'lab/known_hosts': hosts.knownHosts })
     return new GithubLab(home, clone, hosts, await listenForHosts(hosts), await startFakeGithub(token))
   }
@@ -383,6 +384,12 @@ export class GithubLab {
     this.startedJobs.push(...Object.keys(result.jobs))
     return { ...result, id, attempt, trigger }
   }
+}
+
+async function startFreshHosts(clone: TemporaryRepository, folder: string): Promise<SimulatedLab> {
+  const terminal = { note: () => {}, colour: false, warnings: false }
+  const rendering = await renderLabOrThrow(join(clone.folder, 'lab'), clone.folder, renderers, terminal)
+  return await startSimulatedLab({ rendering, folder, pace: 1 })
 }
 
 function writeFile(path: string, text: string): void {

@@ -11,8 +11,8 @@ const releases = { last: lastRelease, '0.2.0': '054aba69', earlier: '1726e8c3' }
 
 export type Release = keyof typeof releases
 
-/** This checkout, or a release. */
-export type QuorateVersion = 'current' | Release
+/** This checkout, the one that a benchmark compares it with, or a release. */
+export type QuorateVersion = 'current' | 'compared' | Release
 
 /** Has the folder with one repository per version. It is set only inside the namespaces of the suite. */
 export const installedLabsVariable = 'QUORATE_INSTALLED_LABS'
@@ -20,7 +20,7 @@ export const installedLabsVariable = 'QUORATE_INSTALLED_LABS'
 export const labSubnet = '192.0.2.0/24'
 
 /** Needs the npm registry, and for a release also the history of this repository. */
-export function installLab(folder: string, version: QuorateVersion): void {
+export function installLab(folder: string, version: 'current' | Release): void {
   const target = join(folder, version)
   if (existsSync(target)) return
   const sources = version === 'current' ? repositoryRoot : join(folder, `.sources-${version}`)
@@ -28,6 +28,10 @@ export function installLab(folder: string, version: QuorateVersion): void {
     mkdirSync(sources)
     checkOutCommit(releases[version], sources)
   }
+  installLabFromCheckout(target, sources)
+}
+
+export function installLabFromCheckout(target: string, sources: string): void {
   const nodes = ['--node', 'n1=192.0.2.11/24', 'n2=192.0.2.12/24', '--platform', 'debian', '--vpn', 'none']
   execFileSync(process.execPath, [join(sources, 'scripts/launcher.js'), 'init', target, '--name', 'small', ...nodes])
   // Earlier releases write no firewall, and the tests need the same lab from every version.
