@@ -52,16 +52,30 @@ export const zerotier = file('services/zerotier.yaml', {
   access: { web: { users: ['anna'], network: 'services', hosts: ['web1'], tcp: [8080] } },
 })
 
-/** Each edit reloads the unit on a canary, and then on `host`. */
-export const reloads: readonly (readonly [unit: string, host: string, edit: LabEdit])[] = [
-  ['zerotier-one', 'pve2', ['services/zerotier.yaml', '"web1"', '"web1","web2"']],
+type Reload = readonly [unit: string, host: string, edit: LabEdit]
+
+/** Each edit changes only records, and reloads the unit on `host` first. */
+export const recordChanges: readonly Reload[] = [
+  ['zerotier-one', 'pve1', ['services/zerotier.yaml', '"web1"', '"web1","web2"']],
   [
     'dnsmasq',
-    'dns2',
+    'dns1',
     ['guests/other.yaml', null, 'type: vm\nvmid: 170\nnode: pve1\nos: other\naddresses: { services: 10.0.1.70 }\n'],
   ],
+  ['dnsmasq', 'dns1', ['services/dnsmasq.yaml', '00:00:15', '00:00:16']],
+  ['prometheus', 'pve1', ['services/prometheus.yaml', '{', '{"targets":{"web":{"hosts":["web1"],"port":8080}},']],
+]
+
+/** Each edit changes a setting, and reloads the unit on a canary, and then on `host`. */
+export const reloads: readonly Reload[] = [
   ['prometheus', 'pve2', ['services/prometheus.yaml', ':30', ':40']],
   ['haproxy', 'pve2', ['services/haproxy.yaml', '"pve3":{}', '"pve3":{},"web1":{}']],
+]
+
+/** dnsmasq runs the script when it reads its configuration. The commit also changes a record. */
+export const deadlySetting: readonly LabEdit[] = [
+  ['services/dnsmasq.yaml', 'lease:', 'options: [conf-script=/usr/local/bin/kill-later]\nlease:'],
+  ['services/dnsmasq.yaml', 'vdi1:', 'vdi2:'],
 ]
 
 export const newPages = webPages.map((path): LabEdit => [`files/web${path}`, 'old', 'new'])

@@ -1,11 +1,21 @@
 /**
- * A program for `runTwinProgram`. Plants a failure on a host that follows the canary. Debian has no ZeroTier, so its
+ * A program for `runTwinProgram`. Plants failures in steps whose soak a proof may end. Debian has no ZeroTier, so its
  * daemon is a test double. Its reload involves only systemd and nftables, which are real.
  */
 import * as assert from 'uvu/assert'
+import { systemdUnitMinUptimeSeconds } from '../../../../scripts/lib/rollout/duration.ts'
 import type { Rollout } from '../../../../scripts/lib/rollout/rollout.ts'
 import type { LabEdit } from '../../edited-lab.ts'
-import { newPages, reloads, webGuests, webPages, zerotier, zerotierId } from '../watch-cases.ts'
+import {
+  deadlySetting,
+  newPages,
+  recordChanges,
+  reloads,
+  webGuests,
+  webPages,
+  zerotier,
+  zerotierId,
+} from '../watch-cases.ts'
 import { startOperatedTwin } from './operator.ts'
 
 const { sh, twin, context, base, changed, sideOf, pass } = await startOperatedTwin()
@@ -14,14 +24,23 @@ const deployed: LabEdit[] = []
 /** Deploys with the watches of a real run, which a rehearsal would shorten. */
 async function deploy(edits: readonly LabEdit[], exit: number) {
   let waves: Rollout['waves'] = []
+  const activatedAt = new Map<string, number>()
+  const soaked: string[] = []
   const side = sideOf(await changed([...deployed, ...edits]))
   const outcome = await context.deploy(side, { previous: base, adopt: true, without: [] }, (event) => {
     if (event.kind === 'planned') waves = event.rollout.waves
     else context.reportEvent(event)
+    if (event.kind !== 'phase' || event.isRollback) return
+
+    const hosts = event.hosts.join()
+    if (event.phase === 'activated') activatedAt.set(hosts, Date.now())
+    if (event.phase === 'probed' && Date.now() - activatedAt.get(hosts)! >= systemdUnitMinUptimeSeconds * 1000)
+      soaked.push(hosts)
   }).outcome
   assert.is(outcome?.exit, exit, JSON.stringify(outcome?.failure))
   if (exit === 0) deployed.push(...edits)
-  return { waves, where: outcome?.failure?.where ?? '' }
+  const { where = '', what = '' } = outcome?.failure ?? {}
+  return { waves, where, what, soaked, activated: [...activatedAt.keys()] }
 }
 
 /** Overrides settings of the unit while `use` runs. */
@@ -44,10 +63,29 @@ printf '[Service]\\nExecStart=/usr/sbin/zerotier-one\\n[Install]\\nWantedBy=mult
 for (const host of ['pve1', 'pve2']) await sh(host, installZerotier)
 await deploy([zerotier], 0)
 
+for (const [unit, host, edit] of recordChanges) {
+  const { where, what } = await withDropIn(host, unit, 'ExecReload=\nExecReload=/bin/true', () => deploy([edit], 3))
+  assert.match(where, ` on ${host}`)
+  assert.match(what, unit === 'zerotier-one' ? 'the table that is loaded' : 'has loaded the new records')
+  assert.equal((await deploy([edit], 0)).soaked, [], unit)
+}
+
+// The syntax check runs outside the unit, and must not arm the timer.
+const killLater = `#!/bin/sh
+grep -q dnsmasq.service /proc/self/cgroup && mkdir /run/killed 2>/dev/null &&
+  systemd-run -q --on-active=5 --timer-property=AccuracySec=100ms systemctl kill -s KILL dnsmasq
+exit 0`
+for (const host of ['dns1', 'dns2'])
+  await sh(host, `echo '${killLater}' >/usr/local/bin/kill-later; chmod +x /usr/local/bin/kill-later`)
+const killed = await deploy(deadlySetting, 3)
+assert.match(killed.what, 'did not stay healthy')
+assert.equal(killed.activated, ['dns1'])
+assert.is(await sh('dns1', 'dig +short @10.0.1.53 vdi1.example.lab'), '10.0.1.21')
+
 for (const [unit, host, edit] of reloads) {
   // The reload succeeds without loading anything. The first time, the daemon also stops a few seconds later.
   const stopLater = `mkdir /run/stopped-${unit} && systemd-run --on-active=7 --timer-property=AccuracySec=100ms systemctl stop ${unit}`
-  const reload = unit === 'zerotier-one' ? '/bin/true' : `-+/bin/sh -c "${stopLater}"`
+  const reload = `-+/bin/sh -c "${stopLater}"`
   const { waves, where } = await withDropIn(host, unit, `ExecReload=\nExecReload=${reload}`, () => deploy([edit], 3))
   assert.match(where, ` on ${host}`)
   const [step, ...others] = waves.flat().filter(({ reloaded }) => reloaded !== undefined)
