@@ -75,6 +75,18 @@ for (const [sessions, logins] of [
     assert.ok(sockets.every(({ destroyed }) => destroyed))
   })
 
+real('with MaxSessions 2, a short call after an upload does not wait for a long one', async () => {
+  const { connectToNode } = await startNode('MaxSessions 2')
+  const remote = await connectToNode()
+  await remote.put([createUpload(1)], 30_000)
+
+  const { path } = createUpload(0)
+  const long = remote.exec('sh -s', `until [ -e ${path} ]; do sleep 0.1; done\n`, 30_000, [])
+  await Promise.all([long, remote.exec('sh -s', `touch ${path}\n`, 30_000, [])])
+  await remote.put([createUpload(1)], 30_000)
+  remote.close()
+})
+
 real('SFTP is started again if the server has ended it', async () => {
   const pidFile = join(box.folder, 'sftp.pid')
   const server = join(box.folder, 'sftp-server')

@@ -1,5 +1,5 @@
 /** The SSH connections of one run. Each host has one, which is opened on first use and reopened after it is lost. */
-import { asFailure, type FailureError } from '../failure.ts'
+import { asFailure, FailureError } from '../failure.ts'
 import { intersectOrSubtractSshEndpoints, listSshRouteEndpoints, type SshEndpoint } from '../bundle/ssh-route.ts'
 import type { Clock } from '../clock.ts'
 import type { SshHostConnector, RemoteHostConnection, SftpFileUpload } from '../ssh/remote.ts'
@@ -125,12 +125,16 @@ export function openHostSession(
     const opened = getConnection(host)
     idle.delete(host)
     activeCalls.set(opened, (activeCalls.get(opened) ?? 0) + 1)
+    let current: RemoteHostConnection | undefined
     try {
-      return await use(await opened)
+      current = await opened
+      return await use(current)
     } catch (error) {
       // Retire only this connection, because another caller may have opened a new one already.
       retire(host, opened)
-      jumpPool.retireAll()
+      // The node has answered if it has reported the guest as stopped, or if the guest has refused the login.
+      const hasNodeAnswered = current === undefined && error instanceof FailureError && error.host === host
+      if (!hasNodeAnswered) jumpPool.retireAll()
       throw error
     } finally {
       activeCalls.set(opened, (activeCalls.get(opened) ?? 1) - 1)

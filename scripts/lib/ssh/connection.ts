@@ -64,7 +64,16 @@ export function remoteHostFromSshClient(
     const isProtocolError = error instanceof FailureError && /Packet length|SFTP/i.test(error.failure.what)
     return Promise.reject(greeting !== '' && isProtocolError ? loginShellOutputError(host, user, greeting) : error)
   }
-  const openChannel = (command: string) => callbackToPromise<ClientChannel>((done) => ssh.exec(command, done))
+  /** On a host with a low MaxSessions, SFTP gives way, so that a lease renewal need not wait for a long call. */
+  const openChannel = async (command: string): Promise<ClientChannel> => {
+    try {
+      return await callbackToPromise<ClientChannel>((done) => ssh.exec(command, done))
+    } catch (error) {
+      const uploader = isChannelRefusal(error) && secondLogin === null ? await uploads?.catch(() => null) : null
+      if ((await uploader?.closeIfIdle()) !== true) throw error
+      return await openChannel(command)
+    }
+  }
   const runInShell = createRemoteShellPool(openChannel, maxOutputBytes)
   const closeListeners: (() => void)[] = []
   /**

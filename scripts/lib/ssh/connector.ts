@@ -86,7 +86,11 @@ function connectToNode(
     withProxyJump(target, async (dial, disconnect) => {
       const connection = await connectToAnyEndpoint(target, dial)
       connection.onClose(disconnect)
-      return connection
+      if (indirect === undefined) return connection
+
+      // Without parts, a call leaves no shell open.
+      const exec: SshConnection['exec'] = (command, stdin, ms) => connection.exec(command, stdin, ms)
+      return { ...connection, exec }
     })
   const pool = (indirect === undefined ? jumpPool : undefined) ?? createJumpPool()
   return pool.borrow(target.host, connect)

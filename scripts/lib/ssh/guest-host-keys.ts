@@ -1,4 +1,5 @@
 /** Reads the SSH host keys of a quorate-created guest from its node, so that the user does not need to pin them. */
+import pLimit, { type LimitFunction } from 'p-limit'
 import type { SshRoute } from '../bundle/rendering.ts'
 import { refused, failed, FailureError } from '../failure.ts'
 import { nothingSentMessage } from './connect-errors.ts'
@@ -21,12 +22,18 @@ export type GuestHostKeysReply =
 /** pct and qm get 60 s, because they need more than 20 s on a busy node. */
 const queryTimeoutMs = 75_000
 
+/** A guest agent may take a minute to answer, so such queries leave half of a shared connection to the other guests. */
+const agentQueries = new WeakMap<JumpNode['connection'], LimitFunction>()
+
 /** Throws a FailureError if no node has the guest, or if its node cannot read the keys. */
 export async function queryGuestHostKeys(host: string, guest: GuestRef, jump: JumpNode): Promise<GuestHostKeysReply> {
   const { tool, vmid } = guest
   const { name: node, connection } = jump
   const request = `${agentScript.text}\n${script.text}\nprint_host_keys ${tool} ${vmid}\n`
-  const { stdout } = await connection.exec(rootShellCommand(connection.endpoint), request, queryTimeoutMs, [])
+  const query = () => connection.exec(rootShellCommand(connection.endpoint), request, queryTimeoutMs, [])
+  const { stdout } = await (tool === 'qm'
+    ? agentQueries.getOrInsertComputed(connection, () => pLimit(4))(query)
+    : query())
   const lines = stdout.split('\n').map((line) => line.split(' '))
   const [[kind = '', ...details] = []] = lines
   if (kind === 'elsewhere') return { kind, node: details[0] ?? '' }

@@ -23,7 +23,7 @@ interface GuestReport {
 }
 
 interface Lookup {
-  readonly calls: string[]
+  readonly guests: { readonly vmid: number; readonly requiredName: string }[]
   readonly replies: Promise<readonly string[]>
 }
 
@@ -61,7 +61,7 @@ async function lookUpGuest({ host, route }: Guest, vmid: number, { name, connect
   const lookup = unsentLookups.getOrInsertComputed(connection, startLookup)
   // The lab may have the wrong VMID, and a node of another cluster may have a copy of the guest.
   const requiredName = name === route.via[0] && /^[\w-]+$/.test(host) ? host : '-'
-  const index = lookup.calls.push(`look_up_guest ${vmid} ${requiredName}\n`) - 1
+  const index = lookup.guests.push({ vmid, requiredName }) - 1
 
   const reply = (await lookup.replies)[index] ?? ''
   const lines = [...reply.matchAll(/^address (\S+) (\S+)$/gm)]
@@ -70,16 +70,18 @@ async function lookUpGuest({ host, route }: Guest, vmid: number, { name, connect
 }
 
 function startLookup(connection: SshConnection): Lookup {
-  const calls: string[] = []
+  const guests: Lookup['guests'] = []
   const send = async () => {
     await new Promise((resolve) => setImmediate(resolve))
     unsentLookups.delete(connection)
-    const findStopped = `find_stopped_guests <<'END'\n${listIdleGuestsScript.text}\nEND\n`
+    const calls = guests.map(({ vmid, requiredName }) => `look_up_guest ${vmid} ${requiredName}\n`)
+    const vmids = guests.map(({ vmid }) => vmid).join(' ')
+    const findStopped = `find_stopped_guests ${vmids} <<'END'\n${listIdleGuestsScript.text}\nEND\n`
     const request = `${hostKeysScript.text}\n${lookupScript.text}\n${findStopped}${calls.join('')}`
     const { stdout } = await connection.exec(rootShellCommand(connection.endpoint), request, 30_000, [])
     return stdout.split(/^guest\n/m).slice(1)
   }
-  return { calls, replies: send() }
+  return { guests, replies: send() }
 }
 
 /** It names the guest as its host, so that no other address or node is tried. */

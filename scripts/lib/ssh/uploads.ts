@@ -10,6 +10,8 @@ export interface SftpUploader {
   /** Creates new files. May never settle if the connection is lost. */
   put(files: readonly SftpFileUpload[]): Promise<void>
   isClosed(): boolean
+  /** Frees its session on the server, unless an upload is running. Returns whether it did. */
+  closeIfIdle(): Promise<boolean>
 }
 
 const maxOpenFiles = 64
@@ -40,6 +42,14 @@ export async function openSftpUploader(host: string, ssh: Client): Promise<SftpU
       await Promise.race([closed, Promise.all(files.map((file) => limit(createFile, sftp, file)))])
     },
     isClosed: () => isClosed,
+    async closeIfIdle() {
+      if (isClosed || limit.activeCount + limit.pendingCount > 0) return false
+      isClosed = true
+      const ended = new Promise((resolve) => sftp.once('close', resolve))
+      sftp.end()
+      await ended
+      return true
+    },
   }
 }
 

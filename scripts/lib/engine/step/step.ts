@@ -127,10 +127,9 @@ async function runPhases(context: StepContext, job: StartedStepJob, ha: HaDisarm
       ),
       detectLockout(context, endpoints, until, peerLogins),
     ]
-    const newAddresses = running.map(({ host, newEndpoints }) => ({ host, endpoints: newEndpoints }))
     const problem =
       (await mapConcurrently(checks, (found) => found)).find((found) => found !== null) ??
-      (await detectLockout(context, newAddresses, until))
+      (await detectLostAddresses(context, running, until))
     if (problem !== null) return rollBack(problem)
 
     const confirmBy = until - secondsReservedForStepConfirm * 1000
@@ -290,6 +289,18 @@ async function verifyHealth(
   if (found === null) return { code, isFinal, text: why, faults: [why] }
   const text = code === 'group-relapsed' ? describeGroupUnhealthyAgain(found.text) : found.text
   return { ...found, code, isFinal, text }
+}
+
+/** A new address may answer at first and fail during the soak, so it needs a login after that. */
+function detectLostAddresses(
+  context: StepContext,
+  guests: StepJob['guests'],
+  until: number,
+): Promise<StepFault | null> {
+  const readdressed = guests.filter(({ newEndpoints }) => newEndpoints.length > 0)
+  for (const { host, newEndpoints } of readdressed) context.session.reconnect(host, newEndpoints)
+  const required = readdressed.map(({ host, newEndpoints }) => ({ host, endpoints: newEndpoints }))
+  return detectLockout(context, required, until)
 }
 
 /** Returns null if the deployer can log in at every required endpoint, and the other nodes can log in too. */
