@@ -1,9 +1,9 @@
 #!/bin/sh
 # Exits with 0 if dnsmasq has loaded its new records, with 1 if it has not, and with 2 if that cannot be told.
 # $1 its address, $2 a file that has changed, $3 the file whose reading it logs, $4 "log" if no query can show the whole change.
-# Then "+NAME. TYPE ADDRESS" for each new record, and "-NAME. TYPE ADDRESS" for each that has gone.
-server=$1 changed=$2 logged=$3 evidence=$4
-shift 4
+# $5 "options" if the lab has options of its own. Then "+NAME. TYPE ADDRESS" for each new record, and "-NAME. TYPE ADDRESS" for each that has gone.
+server=$1 changed=$2 logged=$3 evidence=$4 extras=$5
+shift 5
 
 # Whether this invocation has logged that it read the file after the change. The log may be disabled, rotated or translated.
 check_log() {
@@ -25,9 +25,9 @@ wrong=$(printf '%s\n' "$answers" "$@" | awk '
 
 check_log
 result=$?
-case $result:$wrong in
+case $result:$extras:$wrong in
   # An option may hide a record that has been loaded.
-  0:+*) exit 2 ;;
+  0:*:+* | 2:options:+*) exit 2 ;;
   *:+*) echo "no answer with $(printf '%s\n' "$wrong" | sed -n '1s/^.//p')" >&2 && exit 1 ;;
   1:*) echo "$logged has not been read since the change" >&2 && exit 1 ;;
   # A DHCP lease or an option may still provide a record that has gone from the file.

@@ -22,7 +22,9 @@ export function dnsmasqReloadCheck({ before, after, files }: PartActivation<Dnsm
   const loadsReservations = after.ranges.length > 0 && paths.includes(dnsmasqReservationsPath)
   const logged = loadsReservations ? dnsmasqReservationsPath : dnsmasqNamesPath
   const evidence = loadsReservations || queries.length === 0 ? 'log' : 'answers'
-  return { run: ['sh', '-c', script.text, 'sh', server, paths[0]!, logged, evidence, ...queries], isRecordsOnly: true }
+  const extras = (after.options ?? []).length > 0 ? 'options' : 'none'
+  const args = [server, paths[0]!, logged, evidence, extras, ...queries]
+  return { run: ['sh', '-c', script.text, 'sh', ...args], isRecordsOnly: true }
 }
 
 function listRecords(settings: DnsmasqSettings): readonly string[] {

@@ -20,7 +20,8 @@ export function prometheusReloadCheck(activation: PartActivation<PrometheusSetti
   const port = prometheusPorts[isServer ? 'server' : 'alertmanager']
   const run = ['sh', '-c', script.text, 'sh', after.address, String(port), ...paths]
   const isConfigOnly = files.every(({ path }) => path === prometheusConfigPath)
-  if (!isConfigOnly || !before?.server || !after.server || !changesOnlyJobs(before.server, after.server)) return { run }
+  if (!isConfigOnly || !before?.server || !after.server || !changesOnlyTargets(before.server, after.server))
+    return { run }
 
   const [old, next] = [listTargets(before.server), listTargets(after.server)]
   const added = setDifference(next, old).map((target) => `+${target}`)
@@ -28,8 +29,13 @@ export function prometheusReloadCheck(activation: PartActivation<PrometheusSetti
   return { run: [...run, ...added, ...removed], isRecordsOnly: true }
 }
 
-function changesOnlyJobs(before: PrometheusServerSettings, after: PrometheusServerSettings): boolean {
-  return !isDeepStrictEqual(before.jobs, after.jobs) && isDeepStrictEqual({ ...before, jobs: after.jobs }, after)
+function changesOnlyTargets(before: PrometheusServerSettings, after: PrometheusServerSettings): boolean {
+  const keepsSettings = after.jobs.every((job) => {
+    const old = before.jobs.find(({ name }) => name === job.name) ?? job
+    return isDeepStrictEqual({ ...old, targets: job.targets }, job)
+  })
+  const keepsRest = isDeepStrictEqual({ ...before, jobs: after.jobs }, after)
+  return keepsSettings && keepsRest && !isDeepStrictEqual(before.jobs, after.jobs)
 }
 
 function listTargets({ jobs }: PrometheusServerSettings): readonly string[] {

@@ -160,6 +160,21 @@ testDaemon(
   ],
 )
 
+test("a job's scheme and path are settings, and keep their soak", () => {
+  const printer = (more: object) => ({
+    'services/prometheus.yaml': { targets: { printer: { addresses: ['printer:80'], ...more } } },
+  })
+  const before = {
+    'services/prometheus.yaml': {
+      ...monitoring['services/prometheus.yaml'],
+      ...printer({})['services/prometheus.yaml'],
+    },
+  }
+  const edits = [{ addresses: ['printer:81'] }, { scheme: 'https' }, { path: '/stats' }]
+  const proofs = edits.map((edit) => planCheck('prometheus.server', before, printer(edit)).check?.isRecordsOnly)
+  assert.equal(proofs, [true, undefined, undefined])
+})
+
 test('only scrape targets count as the records of Prometheus', () => {
   const rules = { Hot: { expr: 'vector(1) > 2', summary: 'It is hot.' } }
   const edits = [newTargets, { ...newTargets, interval: 20 }, { ...newTargets, rules }]
