@@ -87,7 +87,9 @@ test('tells the story of the README in two screens', ({ report }) => {
   const withoutAddress = (text: string) => text.replace(/addresses: .*/, '')
   assert.is(withoutAddress(`${file.match(/(?<=^ +\+ ).*/gm)?.join('\n')}\n`), withoutAddress(guest))
   assert.match(comment, /│ ✅ .*wiki/)
-  assert.match(deployment, /confirmed[^]*wiki: creating container 110[^]*nothing to do/)
+  // The creation runs beside the steps.
+  assert.match(deployment, /wiki: creating container 110[^]*nothing to do/)
+  assert.match(deployment, /1\/2 .*confirmed[^]*2\/2 .*confirmed[^]*nothing to do/)
   assert.equal(lockout.match(/(?<=^ +\d\d:\d\d {2})\w+/gm), ['pve2', 'pve2', 'pve2'])
   assert.match(lockout, /pve2 would have stayed\s+unreachable/)
 })

@@ -142,4 +142,9 @@ test('its creation waits for a reservation, a storage, a command on its node and
     assert.is(listAwaitedServices([dnsmasq], [guest('10.9.0.21'), ...added]), undefined, added[0])
 })
 
+test("it also waits for its node's new name servers", () => {
+  const resolver = (last: number) => `services/resolver.yaml: { hosts: [nodes], servers: [192.0.2.${last}] }`
+  assert.is(planChange([resolver(53)], [resolver(54), guest('10.9.0.21')]).makes?.[0]?.startsAfter, undefined)
+})
+
 test.run()

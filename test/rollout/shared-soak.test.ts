@@ -55,7 +55,23 @@ function listWaves(...daemons: readonly Daemon[]): readonly string[] {
 const apart = ['m1', 'm2', 'd1', 'd2']
 
 test('the canaries of unrelated services share a wave, and the other members follow', () => {
-  assert.equal(listWaves(metrics, names, directory), ['m1 d1 l1', 'm2 d2 l2'])
+  assert.equal(listWaves(metrics, names), ['m1 d1', 'm2 d2'])
+  assert.equal(listWaves(metrics, directory), ['m1 l1', 'm2 l2'])
+})
+
+test('the infrastructure still follows the name servers', () => {
+  assert.equal(listWaves(metrics, names, directory), ['m1 d1', 'm2 d2', 'l1', 'l2'])
+})
+
+test('the only name server is not restarted beside its clients', () => {
+  const [before, after] = ['old', 'new'].map((version) =>
+    renderDaemons([metrics, { ...names, hosts: ['d1'] }], version),
+  )
+  const { waves } = expectRollout(before!, after!, { last: [], acceptOutage: ['names'] })
+  assert.equal(
+    waves.map(({ length }) => length),
+    [1, 1, 1],
+  )
 })
 
 test("an application's reload shares its wave with restarts, but that of a name server comes first", () => {
@@ -118,7 +134,7 @@ test('in random labs, shared waves keep every group safe at every instant, which
     const restarts = rollout.waves.map((wave) => wave.filter(({ interrupts }) => interrupts.length > 0))
     if (restarts.some((steps) => new Set(steps.map(({ layer }) => layer)).size > 1)) shared += 1
   }
-  assert.ok(shared > cases / 5, `only ${shared} labs had restarts of two layers in one wave`)
+  assert.ok(shared > cases / 10, `only ${shared} labs had restarts of two layers in one wave`)
 })
 
 test.run()

@@ -70,6 +70,7 @@ export async function executePlan(
   await watch.recordBaseline({ state: planned, operations })
   const context = await runner.run(selectOperations(operations, 'before-rollout'), { run, state: planned })
   const wrapStep = createDependantsWrapper(context)
+  const failure = new AbortController()
   const isConfirmed = (id: number) => run.progress.stepResults.get(id)?.kind === 'confirmed'
   const beforeStep = async (step: MergedStep) => {
     await refuseStepClosingUsedPorts(run, planned, step)
@@ -80,7 +81,8 @@ export async function executePlan(
     )
     // The step's own operations go first into their queues.
     const preparing = runner.run(needed, context)
-    for (const operation of selectStartable(operations, isConfirmed)) runner.startAhead(operation, context)
+    for (const operation of selectStartable(operations, isConfirmed))
+      runner.startAhead(operation, context, failure.signal)
     const prepared = await preparing
     await refuseStepWithMissingPaths(run, planned, step)
     return prepared.state
@@ -97,9 +99,14 @@ export async function executePlan(
   }
 
   const isolation = await loadIsolation(context, watch)
-  const failed = await executeRollout(run, context.state, beforeStep, wrapStep, isolation).finally(() =>
-    runner.settle(),
-  )
+  let failed: RolloutFailure | null | undefined
+  try {
+    failed = await executeRollout(run, context.state, beforeStep, wrapStep, isolation)
+  } finally {
+    // A guest that is being created is finished, but after a failure no further one is begun.
+    if (failed !== null) failure.abort()
+    await runner.settle()
+  }
   if (failed !== null) return await rollBack(failed)
 
   const state = isolation?.omitHeldParts(planned) ?? planned

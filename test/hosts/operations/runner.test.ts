@@ -40,6 +40,26 @@ test('operations of one kind run in parallel unless they share a queue or depend
   assert.is(await order(operation('x', 'a'), operation('x', 'b', { needs: ['x:a'] })), '+a -a +b -b')
 })
 
+test('of the operations that were started ahead, only the running one is finished after an abort', async () => {
+  const runner = createOperationRunner()
+  const queued = ['a', 'b'].map((subject) => operation('x', subject, { queue: 'q' }))
+  const log: string[] = []
+  const failure = new AbortController()
+  runner.setPlan(queued)
+  for (const each of queued) runner.startAhead(each, log, failure.signal)
+  while (log.length === 0) await Promise.resolve()
+
+  failure.abort()
+  await runner.settle()
+  assert.equal(
+    [log, statuses(runner)],
+    [
+      ['+a', '-a'],
+      ['a done', 'b not-started'],
+    ],
+  )
+})
+
 test('an operation runs once, and every caller gets its update', async () => {
   const runner = createOperationRunner()
   let runs = 0

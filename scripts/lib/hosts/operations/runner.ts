@@ -18,8 +18,11 @@ export interface OperationRunner {
    * Throws the first failure, after the running operations have ended.
    */
   run<Context>(operations: readonly Operation<Context>[], context: Context): Promise<Context>
-  /** Starts an operation without waiting for it. `run` then returns its effect, or throws its failure. */
-  startAhead<Context>(operation: Operation<Context>, context: Context): void
+  /**
+   * Starts an operation without waiting for it. `run` then returns its effect, or throws its failure. It does not start
+   * if `signal` is aborted before its turn.
+   */
+  startAhead<Context>(operation: Operation<Context>, context: Context, signal: AbortSignal): void
   /** Waits until no operation is running. Never throws. */
   settle(): Promise<void>
   hasStarted(operation: OperationDescription): boolean
@@ -39,7 +42,8 @@ export function createOperationRunner(beforeStart?: (operation: OperationDescrip
   const errors: unknown[] = []
   let blocker: string | null = null
 
-  const execute = async <Context>(operation: Operation<Context>, context: Context) => {
+  const execute = async <Context>(operation: Operation<Context>, context: Context, signal?: AbortSignal) => {
+    signal?.throwIfAborted()
     if (errors.length > 0 && operation.when !== 'after-rollback') throw errors[0]
     beforeStart?.(operation)
     const id = operationId(operation)
@@ -62,15 +66,15 @@ export function createOperationRunner(beforeStart?: (operation: OperationDescrip
       throw error
     }
   }
-  const schedule = async <Context>(operation: Operation<Context>, context: Context) => {
+  const schedule = async <Context>(operation: Operation<Context>, context: Context, signal?: AbortSignal) => {
     const name = operation.queue ?? operationId(operation)
     const queue = queues.get(name) ?? pLimit(1)
     queues.set(name, queue)
     await Promise.all((operation.needs ?? []).flatMap((id) => started.get(id) ?? []))
-    return await queue(() => limit(() => execute(operation, context)))
+    return await queue(() => limit(() => execute(operation, context, signal)))
   }
-  const start = <Context>(operation: Operation<Context>, context: Context) => {
-    const effect = started.get(operationId(operation)) ?? schedule(operation, context)
+  const start = <Context>(operation: Operation<Context>, context: Context, signal?: AbortSignal) => {
+    const effect = started.get(operationId(operation)) ?? schedule(operation, context, signal)
     started.set(operationId(operation), effect)
     return effect as Promise<OperationEffect<Context>>
   }
@@ -90,7 +94,7 @@ export function createOperationRunner(beforeStart?: (operation: OperationDescrip
       }
       return current
     },
-    startAhead: (operation, context) => void start(operation, context).catch(() => {}),
+    startAhead: (operation, context, signal) => void start(operation, context, signal).catch(() => {}),
     async settle() {
       await Promise.allSettled(started.values())
     },

@@ -63,13 +63,19 @@ function isBystander(
 
   // The user's own files may mount a share, download an image or run a package cache.
   if (isCustomPart(part) || isPartOfApps(part)) return false
+  // A node resolves the server of a template, and passes its name servers on to the guest.
+  if (isOnProvider && changesPath(draft, /^\/etc\/(systemd\/)?resolv/)) return false
   return isPlainChange(draft) && (isNonDisruptiveStep(model, draft) || (layer === layers.applications && !isOnProvider))
 }
 
 /** Whether the step changes a running service of low risk, and nothing of Proxmox VE's own configuration. */
 function isPlainChange(draft: DraftStep): boolean {
-  const changesCluster = draft.writes.some(({ changes }) => changes.some(({ path }) => path.startsWith('/etc/pve/')))
+  const changesCluster = changesPath(draft, /^\/etc\/pve\//)
   return isLowRiskStep(draft) && draft.kind === 'changed' && draft.restarts.length === 0 && !changesCluster
+}
+
+function changesPath({ writes }: DraftStep, pattern: RegExp): boolean {
+  return writes.some(({ changes }) => changes.some(({ path }) => pattern.test(path)))
 }
 
 function listProvidedIds(model: PlannerModel, draft: DraftStep): ReadonlySet<Id> {
@@ -96,12 +102,11 @@ export function overlapFirstGuestSteps(
   if (opening.length === 0 || !opening.every(isOnNewGuest) || addsServer) return (locks) => locks
 
   const findNeededGuests = createNeededGuestLookup(guests)
+  const providers = findProviders(model)
   // A scrape target waits, because its alert would fire while a VM is still being created.
   const mayOvertake = (draft: DraftStep) =>
     draft.layer === layers.nameServices &&
-    !isCustomPart(draft.part) &&
-    isPlainChange(draft) &&
-    isNonDisruptiveStep(model, draft) &&
+    isBystander(model, draft, guests, providers) &&
     findNeededGuests(draft.writes).length === 0
 
   const lock = 'access to new guests'

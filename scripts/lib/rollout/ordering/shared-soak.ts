@@ -16,6 +16,8 @@ export function shareSoaks(
   rules: StepOrderingRules,
 ): (locks: StepLocks, draft: DraftStep) => StepLocks {
   const byRank = Map.groupBy(drafts.filter(isLowRiskStep), (draft) => Math.floor(stepRiskRank(model, draft)))
+  // The infrastructure may need what the layer before it adds, such as a name or a token.
+  if (byRank.has(layers.nameServices)) byRank.delete(layers.infrastructure)
   const ranks = [...byRank.values()].filter((steps) => steps.every((draft) => onlyRestartsItself(model, draft)))
   // A repair may need the repair of another layer.
   const canShare = ranks.length > 1 && model.downMembers.size === 0 && !hasOrder(rules, ranks.flat())
@@ -48,13 +50,15 @@ function onlyRestartsItself(model: PlannerModel, draft: DraftStep): boolean {
   // A daemon that restarts may look up a name that this step adds.
   if (isNonDisruptiveStep(model, draft)) return layer === layers.applications
 
-  return !mayCarryTraffic(model, draft) && interruptsOnlyOwnMembers(model, draft)
+  return !mayDisturbClients(model, draft) && interruptsOnlyOwnMembers(model, draft)
 }
 
-/** A router's clients do not declare that they need it. */
-function mayCarryTraffic(model: PlannerModel, { part, layer, ownMembers }: DraftStep): boolean {
-  const offers = groupsOfMembers(model, ownMembers).flatMap((group) => group.offers ?? [])
-  const isRouter = offers.some(({ kind }) => kind === 'address' || kind === 'way-out')
+/** The clients of a router or a name server do not declare that they need it. */
+function mayDisturbClients(model: PlannerModel, { part, layer, ownMembers }: DraftStep): boolean {
+  const groups = groupsOfMembers(model, ownMembers)
+  if (layer === layers.nameServices) return groups.some(({ members }) => members.length < 2)
+
+  const isRouter = groups.some(({ offers = [] }) => offers.some(({ kind }) => kind === 'address' || kind === 'way-out'))
   return isRouter || (isCustomPart(part) && layer === layers.infrastructure)
 }
 
