@@ -37,8 +37,17 @@ export function printJsonLine(terminal: TerminalOutput, document: object): void 
 /** For --save-json. Throws a FailureError (exit 2) if the file cannot be written. */
 export function saveJson(terminal: TerminalOutput, file: string, document: object): void {
   const text = formatJsonLine(addWarnings(terminal, document))
+  writeJsonFile(file, terminal.redact?.(text) ?? text)
+}
+
+/** Empties the file of --save-json, as a shell's ">" would, so that a command that fails leaves no earlier document. */
+export function clearSavedJson({ saveJson: file }: { readonly saveJson?: string }): void {
+  if (file !== undefined) writeJsonFile(file, '')
+}
+
+function writeJsonFile(file: string, text: string): void {
   try {
-    writeFileSync(file, terminal.redact?.(text) ?? text)
+    writeFileSync(file, text)
   } catch (cause) {
     const what = `the file cannot be written: ${cause instanceof Error ? cause.message : String(cause)}`
     const next = 'give --save-json a file in an existing folder'

@@ -15,7 +15,7 @@ import {
 } from '../lib/review/text/requirements-text.ts'
 import type { Lab } from '../../renderers/renderer.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { printResult, saveJson } from '../cli/print-result.ts'
+import { clearSavedJson, printResult, saveJson } from '../cli/print-result.ts'
 import { pluralize } from '../../renderers/shared/words.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { addLateFindings } from '../cli/late-findings.ts'
@@ -34,6 +34,7 @@ export interface CheckCommandOptions extends LabCommandOptions {
 
 /** Prints the problems and the status of the requirements. Returns 1 if any problem is an error. */
 export async function runCheckCommand(options: CheckCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  clearSavedJson(options)
   const location = await locateLab(options.lab)
   const loaded = await renderLabFolder(location.folder, location.repoRoot, location.renderers)
   return await printCheck({ ...location, ...loaded }, options, terminal)

@@ -17,7 +17,7 @@ import type { Renderer } from '../../renderers/renderer.ts'
 import type { ValidLab } from '../lib/bundle/load-lab.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { KnownWarning } from '../lib/review/review-data.ts'
-import { printJsonLine, saveJson } from '../cli/print-result.ts'
+import { clearSavedJson, printJsonLine, saveJson } from '../cli/print-result.ts'
 import { unlessEmpty } from '../../renderers/shared/collections.ts'
 import { selectFilteredTraffic } from '../lib/review/actual-effects.ts'
 import { markDestroyedGuests } from '../lib/review/guest-diffs.ts'
@@ -32,6 +32,7 @@ export interface DiffCommandOptions extends LabCommandOptions {
 
 /** Prints the changes from the base revision to the working tree. */
 export async function runDiffCommand(options: DiffCommandOptions, terminal: TerminalOutput): Promise<ExitCode> {
+  clearSavedJson(options)
   return await printDiff(await compareLabForReview(options, terminal), options, terminal)
 }
 

@@ -11,7 +11,7 @@ import { compareLabForReview, type ReviewComparison } from '../cli/review-compar
 import { readableColumns, wrapLines } from '../lib/wrap-lines.ts'
 import { findRepoRoot } from '../lib/roots.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
-import { printResult, saveJson } from '../cli/print-result.ts'
+import { clearSavedJson, printResult, saveJson } from '../cli/print-result.ts'
 import type { LabCommandOptions } from '../cli/options.ts'
 import { addPredictedDuration } from '../lib/review/predict-duration.ts'
 import { markDestroyedGuests } from '../lib/review/guest-diffs.ts'
@@ -32,6 +32,7 @@ export interface PlanCommandOptions extends LabCommandOptions {
  * that the hosts will refuse. Throws a FailureError if the lab cannot be rendered.
  */
 export async function runPlanCommand(options: PlanCommandOptions, output: TerminalOutput): Promise<ExitCode> {
+  clearSavedJson(options)
   return await printPlan(await compareLabForReview(options, wrapNotes(output)), options, output)
 }
 

@@ -105,6 +105,10 @@ inLab('--save-json writes the document of --json, and hides the same values', as
     assert.equal(JSON.parse(saved), JSON.parse((await quorate([...command, '--json'])).out))
   }
   assert.is((await quorate(['check', '--save-json', 'missing/saved.json'])).exit, 2)
+
+  await repository.write({ 'lab/lab.yaml': 'unknown: 1\n' })
+  assert.is((await quorate(['plan', '--base', 'HEAD', '--save-json', 'node_modules/saved.json'])).exit, 1)
+  assert.is(await repository.read('node_modules/saved.json'), '', 'the earlier document is gone')
 })
 
 inLab('no output shows an accepted secret when it is added, changed or removed', async ({ repository }) => {
