@@ -2,8 +2,7 @@
  * Prints what a command returns, as text or as a JSON document. These are functions over `out` and `note`, and not
  * methods of the terminal, so that no document can bypass a terminal that wraps another, for example to mask secrets.
  */
-import { writeFileSync } from 'node:fs'
-import { failed, type ExitCode } from '../lib/failure.ts'
+import type { ExitCode } from '../lib/failure.ts'
 import type { DeployEvent } from '../lib/hosts/event.ts'
 import type { DeployProgressFormatter } from '../lib/review/text/deployment-text.ts'
 import type { TerminalOutput } from './terminal.ts'
@@ -31,28 +30,7 @@ export function printJson(terminal: TerminalOutput, document: object): void {
 
 /** For the documents that have always been printed on one line. */
 export function printJsonLine(terminal: TerminalOutput, document: object): void {
-  terminal.out(formatJsonLine(addWarnings(terminal, document)))
-}
-
-/** For --save-json. Throws a FailureError (exit 2) if the file cannot be written. */
-export function saveJson(terminal: TerminalOutput, file: string, document: object): void {
-  const text = formatJsonLine(addWarnings(terminal, document))
-  writeJsonFile(file, terminal.redact?.(text) ?? text)
-}
-
-/** Empties the file of --save-json, as a shell's ">" would, so that a command that fails leaves no earlier document. */
-export function clearSavedJson({ saveJson: file }: { readonly saveJson?: string }): void {
-  if (file !== undefined) writeJsonFile(file, '')
-}
-
-function writeJsonFile(file: string, text: string): void {
-  try {
-    writeFileSync(file, text)
-  } catch (cause) {
-    const what = `the file cannot be written: ${cause instanceof Error ? cause.message : String(cause)}`
-    const next = 'give --save-json a file in an existing folder'
-    throw failed('usage', file, { what, now: 'nothing was printed', next, exit: 2, cause })
-  }
+  terminal.out(formatJsonLine(terminal, document))
 }
 
 /** For a document that another version of quorate acts on, and that must therefore keep the secrets in its commands. */
@@ -91,8 +69,9 @@ export function formatJson(document: object): string {
   return `${JSON.stringify(document, hideCommandSecrets, 2)}\n`
 }
 
-function formatJsonLine(document: object): string {
-  return `${JSON.stringify(document, hideCommandSecrets)}\n`
+/** Includes the warnings that the terminal has printed. */
+export function formatJsonLine(terminal: TerminalOutput, document: object): string {
+  return `${JSON.stringify(addWarnings(terminal, document), hideCommandSecrets)}\n`
 }
 
 /** In every document, a command is a list under the key "run". */
