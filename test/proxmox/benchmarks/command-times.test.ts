@@ -53,7 +53,7 @@ test('the reports are timed with 30 guests, of which 27 are stopped', async () =
   const vmids = Array.from({ length: 27 - checkouts.length }, (_, index) => 110 + index)
   // They never start, so they need no system.
   const create = (vmid: number) => `pvesm alloc local-zfs ${vmid} subvol-${vmid}-disk-0 1G --format subvol
-    printf '%s\\n' 'arch: amd64' 'hostname: guest${vmid}' 'ostype: debian' 'rootfs: local-zfs:subvol-${vmid}-disk-0,size=1G' \\
+    printf '%s\\n' 'arch: amd64' 'hostname: guest${vmid}' 'ostype: debian' 'unprivileged: 1' 'rootfs: local-zfs:subvol-${vmid}-disk-0,size=1G' \\
       'net0: name=eth0,bridge=vmbr0,hwaddr=BC:24:11:00:00:${vmid - 100},ip=192.0.2.${vmid}/24,type=veth' >/etc/pve/lxc/${vmid}.conf`
   for (const vmid of vmids) await nodes.sh(findNode(vmid), create(vmid))
 
