@@ -31,12 +31,12 @@ export function describeTimeout({ limitSeconds }: CommandResult): string {
  * Returns what the probe expected and what it found, or null if it passed. `command` is the name that the message uses
  * for the probe's command.
  */
-export function describeProbeFailure(probe: Probe, result: CommandResult, command = nameCommand(probe)): string | null {
+export function describeProbeFailure(probe: Probe, result: CommandResult, command?: string): string | null {
   const problems = listServiceProblems(probe, result)
   if (problems !== null) return problems.length === 0 ? null : `${probe.subject}: ${joinServiceProblems(problems)}`
 
   const finding = describeFinding(probe, result)
-  return finding === null ? null : `expected "${probe.title}", but ${command} ${finding}`
+  return finding === null ? null : `expected "${probe.title}", but ${command ?? nameCommand(probe)} ${finding}`
 }
 
 /** The text of a whole script would bury the finding. */
