@@ -96,12 +96,16 @@ export async function executeRollout(
   const startStep = async (
     step: MergedStep,
     current: RolloutState,
-    { onActivated, onSoakStart }: WaveSlot,
+    { onActivated, onSoakStart, allowStagingAhead }: WaveSlot,
     ceph?: CephStepGuard,
   ): Promise<boolean> => {
     if (failed !== null || hasThrown) return false
     const report = (event: DeployEvent) => {
-      if (event.kind === 'phase' && event.phase === 'activated') onActivated()
+      if (event.kind === 'phase' && event.phase === 'activated') {
+        onActivated()
+        // An interruption may also cut the way to the next hosts.
+        if (step.interrupts.length === 0) allowStagingAhead()
+      }
       run.report(event)
     }
     const beforeRollback = async (cause: StepFailureCause, isReachable: boolean) =>
@@ -199,26 +203,26 @@ interface WaveSlot {
   onActivated(): void
   /** Called when everything that this step changed is healthy. */
   onSoakStart(): void
+  /** Called if the next wave's files need not wait until this step is healthy. */
+  allowStagingAhead(): void
 }
 
-const soleSlot: WaveSlot = { earlierSteps: [], onActivated() {}, onSoakStart() {} }
+const soleSlot: WaveSlot = { earlierSteps: [], onActivated() {}, onSoakStart() {}, allowStagingAhead() {} }
 
-/** `onAllHealthy` is called once every step of the wave has become healthy. */
+/** `stageAhead` is called once every step of the wave is healthy or has allowed it. */
 function createWaveSlots(
   wave: readonly MergedStep[],
-  onAllHealthy: () => void,
+  stageAhead: () => void,
 ): readonly { readonly step: MergedStep; readonly slot: WaveSlot }[] {
   const before: Promise<void>[] = []
-  const healthy = new Set<MergedStep>()
+  const waiting = new Set(wave)
   return wave.map((step) => {
-    const activated = Promise.withResolvers<void>()
-    const onSoakStart = () => {
-      if (healthy.has(step)) return
-      healthy.add(step)
-      if (healthy.size === wave.length) onAllHealthy()
+    const { promise: activated, resolve: onActivated } = Promise.withResolvers<void>()
+    const allowStagingAhead = () => {
+      if (waiting.delete(step) && waiting.size === 0) stageAhead()
     }
-    const slot = { earlierSteps: [...before], onActivated: () => activated.resolve(), onSoakStart }
-    before.push(activated.promise)
+    const slot = { earlierSteps: [...before], onActivated, onSoakStart: allowStagingAhead, allowStagingAhead }
+    before.push(activated)
     return { step, slot }
   })
 }
