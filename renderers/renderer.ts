@@ -57,10 +57,13 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
   advice?(lab: Lab): readonly Advice[]
   /**
    * Returns the network connections that the service needs. They are collected in `lab.flows` before `settings` is
-   * called. Only called with a lab without errors.
+   * called, and the lab's firewall allows them. Only called with a lab without errors.
    */
   flows?(lab: Lab): readonly Flow[]
-  /** Returns the settings of each host that runs the service. Equal settings must render equal files. */
+  /**
+   * Returns the settings of each host that runs the service. Equal settings must render equal files. Guests with
+   * `os: other` get none; `selectServiceHosts` skips them.
+   */
   settings(lab: Lab): PerHost<S>
   /**
    * Returns the settings as renderings and hosts keep them, with digests in place of large contents. Different settings
@@ -91,13 +94,19 @@ export interface Renderer<S extends Json = Json> extends OptionalRendererHooks<S
   ): RolloutTransition
   /**
    * Declares what a step changes on a host besides files and units, and what a rollback cannot undo. Without this
-   * method, both are inferred from the step's rollout layer, files and commands.
+   * method, both are inferred from the step's rollout layer, files and commands. Every built-in service except `custom`
+   * must declare it.
    */
   rollback?(activation: PartActivation<S>): RollbackScope
   /**
    * For a step that only reloads a daemon: a command that succeeds only once the daemon uses the new files, or null if
    * this change cannot be proven. After the canary, its success ends the watch for crashes early. Its failure is no
-   * error, except with `isRecordsOnly`.
+   * error, except with `isRecordsOnly`. quorate itself checks that the process is still the same.
+   *
+   * It is used if the step reloads one running unit of a group member, in the layer `applications` or `nameServices`,
+   * or with `isKernelOnly` in `access`. The command must cover removals too. It may use only Debian's essential programs
+   * and the part's own packages, because a new guest may have neither curl nor wget. renderers/dnsmasq/reload-check.ts
+   * is an example.
    */
   reloadCheck?(activation: PartActivation<S>): ReloadCheck | null
   /**

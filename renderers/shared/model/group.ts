@@ -70,6 +70,7 @@ export interface ReloadCheck extends Pick<Probe, 'run' | 'stdout'> {
    * Set if the step changes only records that quorate generates, such as DNS names, and none of the daemon's settings.
    * The proof then ends every soak of the step, on the first host too. Exit code 2 means that the command cannot tell,
    * and the step keeps its soak. Any other error means that the records are not loaded, and fails the step if it persists.
+   * In a group that votes, the step keeps its soak.
    */
   readonly isRecordsOnly?: true
 }

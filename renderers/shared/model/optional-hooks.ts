@@ -34,8 +34,8 @@ export interface OptionalRendererHooks<S extends Json>
    */
   backendQuery?(settings: S): BackendQuery
   /**
-   * Returns the texts and certificates that need no outside party, by secret name. Names that no file uses are ignored.
-   * Key pairs, VRRP passwords and secrets with a `format` need no entry.
+   * Returns the texts and certificates that need no outside party, by secret name, for `secrets generate --all`. Names
+   * that no file uses are ignored. Key pairs, VRRP passwords and secrets with a `format` need no entry.
    */
   secretRecipes?(lab: Lab): Readonly<Record<Id, SecretRecipe>>
   /** Returns the problems that depend on `lab.flows`. Only called with a lab without other errors. */
@@ -320,7 +320,7 @@ interface FirewallHooks<S extends Json> {
   listedFlows?(lab: Lab): readonly Flow[]
   /**
    * Returns what a host accepts. Also called with settings that an older release stored on the
-   * host.
+   * host. Requires `flowSnippet`.
    */
   packetFilter?(settings: S): PacketFilter
   /**
@@ -334,7 +334,7 @@ interface FirewallHooks<S extends Json> {
 interface VpnHooks {
   /** Returns the overlay networks that this service provides between nodes. Used for failure analysis. */
   carried?(lab: Lab): readonly OverlayNetwork[]
-  /** Returns the configuration files with which people's devices connect. */
+  /** Returns the configuration files with which people's devices connect. `quorate peer` prints them. */
   clientProfiles?(lab: Lab): readonly ClientProfile[]
 }
 
