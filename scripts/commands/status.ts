@@ -36,7 +36,8 @@ export async function runStatusCommand(
   const isWholeLab = options.host.length === 0 && exit === 0 && unfinished === null
   const recorded = isWholeLab && head !== null ? await findCommitAfterRef(state) : null
   const sinceHosts = recorded === null ? since : await commitsSinceDeployment(options.lab, head, git, recorded)
-  const deployed = isAnyBehind ? '' : formatDeployedCommit(sinceHosts)
+  const isNeverDeployed = since?.deployed === null && state.commits.newest === null
+  const deployed = isAnyBehind || isNeverDeployed ? '' : formatDeployedCommit(sinceHosts)
   terminal.out(`${formatLabStatus(state, Date.now())}${deployed}${formatUnfinishedDeployment(unfinished)}`)
   if (git !== null && head !== null) terminal.out(await formatNewerHosts(state.commits, git))
   return exit

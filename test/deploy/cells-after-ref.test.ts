@@ -27,7 +27,7 @@ test("a cell starts from the hosts' commit, and is refused if that connects it w
   const lab = `${repository.folder}/lab`
   const target = await loadRevisionToDeploy({ lab, apply: false }, { note: () => {}, colour: false })
   const refs = await readGitRefs(lab, target, undefined)
-  const listener = { warn: () => {}, onDeployedCommit: () => Promise.resolve() }
+  const listener = { warn: () => {}, onMissingRef: () => {}, onDeployedCommit: () => Promise.resolve() }
   const findPreviousCommit = (commit: string) =>
     withSelectedHosts(refs, ['n1'], listener, async (hosts) => {
       const fact = { host: 'n1', pve: null, manifest: null, deployed: { commit, at: '' } } as HostFacts

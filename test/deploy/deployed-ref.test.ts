@@ -6,8 +6,10 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
+import { runStatusCommand } from '../../scripts/commands/status.ts'
 import { buildGitLabFiles, startGitLab, type GitLab } from '../deployment/labs/git-lab.ts'
 import { expectFailure } from '../tools/assert-refused.ts'
+import { recordingTerminal } from '../tools/recording-terminal.ts'
 
 const test = suite<{ lab: GitLab }>('the deployed commit')
 
@@ -57,7 +59,7 @@ test('the deployed ref is set once all hosts are at a commit and follows the nex
   const first = await lab.commit(older)
   const look = await lab.deploy({ apply: false })
   assert.is(look.exit, 0)
-  assert.match(look.note, `deploying ${first.slice(0, 7)}; the previous commit is unknown`)
+  assert.match(look.note, `deploying ${first.slice(0, 7)}\n`)
   assert.is(lab.deployed(), null)
   const done = await lab.deploy()
   assert.is(done.exit, 0, done.note)
@@ -72,6 +74,20 @@ test('the deployed ref is set once all hosts are at a commit and follows the nex
     `updating from ${first.slice(0, 7)} to ${second.slice(0, 7)}; 1 commit changes the lab:\n  ${second.slice(0, 7)} change\n`,
   )
   assert.is(lab.deployed(), second)
+})
+
+test('a clone without the ref is told to fetch it only if the hosts have a commit', async ({ lab }) => {
+  await lab.commit(older)
+  assert.not.match((await lab.deploy({ apply: false })).note, 'refs/quorate/')
+  const { printed, terminal } = recordingTerminal()
+  assert.is(await runStatusCommand({ lab: lab.lab, host: [], json: false }, terminal, lab.reach), 0)
+  assert.not.match(printed.out, 'refs/quorate/')
+  assert.not.match((await lab.deploy()).note, 'remote.origin.fetch')
+
+  lab.repository.git('update-ref', '-d', 'refs/quorate/deployed')
+  const { note } = await lab.deploy({ apply: false })
+  assert.match(note, 'the hosts were deployed before, but this clone has no refs/quorate/deployed')
+  assert.match(note, 'remote.origin.fetch')
 })
 
 test('--at an older commit removes what was added since, restores what was removed, and moves the ref back', async ({

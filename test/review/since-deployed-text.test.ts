@@ -57,7 +57,7 @@ test('a deployment prints its commit range, with the commits that it applies and
     /^updating from aaaaaaa to bbbbbbb; 1 commit changes the lab:\n.*\nthis undoes 1 commit:\n/,
   )
   assert.is(says([], []), 'updating from aaaaaaa to bbbbbbb; no commit in between changes the lab\n')
-  assert.match(says([], [], null), 'deploying bbbbbbb; the previous commit is unknown')
+  assert.is(says([], [], null), 'deploying bbbbbbb\n')
   assert.is(
     formatDeploymentCommitRange(null, null, false),
     'the hosts have files that were deployed without being committed\n',

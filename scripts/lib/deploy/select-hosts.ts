@@ -15,6 +15,7 @@ import { listPoolsOfHost } from '../rollout/groups.ts'
 import { planRollout } from '../rollout/plan.ts'
 import { filterValues, mapValues, unique } from '../../../renderers/shared/collections.ts'
 import { refused, usageError } from '../failure.ts'
+import { isFirstDeployment } from './commit-records.ts'
 import type { DeploymentGitRefs } from './git-refs.ts'
 import type { LabInspection } from '../hosts/state/survey.ts'
 import { listOutageNames } from '../rollout/outage-names.ts'
@@ -45,6 +46,8 @@ interface SelectedHosts extends Required<
 class OutdatedSelectionError extends Error {}
 
 export interface SelectionListener {
+  /** The hosts have recorded a commit, but the clone has no ref for it. */
+  readonly onMissingRef: () => void
   warn(detail: string): void
   /** Called if the hosts show that the last deployed commit is another than the ref's. */
   onDeployedCommit(commit: string): Promise<void>
@@ -63,6 +66,9 @@ export async function withSelectedHosts<T>(
   const guess = await guessPreviousLab(refs)
 
   const confirm = async (known: PreviousLab, inspection: LabInspection): Promise<PreviousLab> => {
+    if (known === guess && refs.since?.deployed === null && !isFirstDeployment({}, inspection.facts))
+      listener.onMissingRef()
+
     const lab = known === guess ? await applyRecordedCommits(refs, guess, inspection) : known
     if (lab.commit !== null && lab.commit !== known.commit) await listener.onDeployedCommit(lab.commit)
 

@@ -33,7 +33,7 @@ test('a run that changes nothing says that a key which has left still works', as
   const lab = `${repository.folder}/lab`
   const revision = await loadRevisionToDeploy({ lab, apply: false }, { note: () => {}, colour: false })
   const refs = await readGitRefs(lab, revision, undefined)
-  const listener = { warn: () => {}, onDeployedCommit: () => Promise.resolve() }
+  const listener = { warn: () => {}, onMissingRef: () => {}, onDeployedCommit: () => Promise.resolve() }
   const { target, previousGuests } = await withSelectedHosts(refs, [], listener, (hosts) => Promise.resolve(hosts))
 
   const deployed = renderGuestLab(before)

@@ -96,8 +96,8 @@ export function formatDeploymentCommitRange(
   if (since === null || to === null) return 'the hosts have files that were deployed without being committed\n'
   const { deployed, ahead, behind } = since
   const target = `${shortHash(to)}${uncommitted ? ' plus uncommitted changes' : ''}`
-  if (deployed === null)
-    return `deploying ${target}; the previous commit is unknown, because this clone has no ${lastDeployedCommitGitRef} (${fetchHint})\n`
+  // Only the hosts can tell a first deployment from a missing ref, so the hint waits for them.
+  if (deployed === null) return `deploying ${target}\n`
   if (deployed === to) return `deploying ${target}; it is also the last deployed commit\n`
   const isRollback = ahead.length === 0 && behind.length > 0
   const head = `${isRollback ? 'rolling back' : 'updating'} from ${shortHash(deployed)} to ${target}`
@@ -105,6 +105,10 @@ export function formatDeploymentCommitRange(
   const added = `${pluralize(ahead.length, 'commit changes', 'commits change')} the lab:\n${formatCommitList(ahead)}`
   const undone = `this undoes ${pluralize(behind.length, 'commit')}:\n${formatCommitList(behind)}`
   return `${head}; ${ahead.length > 0 ? added : ''}${behind.length > 0 ? undone : ''}`
+}
+
+export function formatMissingDeployedRef(): string {
+  return `the hosts were deployed before, but this clone has no ${lastDeployedCommitGitRef} (${fetchHint})\n`
 }
 
 const fetchHint = `if you deployed from elsewhere, ${fetchRefsAdvice}`
