@@ -47,7 +47,7 @@ function addInit(add: RegisterCliCommand): void {
     .option('--known-hosts <file>', 'verified SSH host keys for --server (default: ~/.ssh/known_hosts)')
     .option(
       '--shape <shape>',
-      'lan: guests join the LAN of the nodes, without VPNs. rented: guests get a private network, carried by a VPN (default: lan in a private subnet, but rented for several --node without --witness)',
+      'lan: guests join the LAN of the nodes, without VPNs. rented: guests get a private network, carried by a VPN. The default is lan if the nodes share a private subnet. If you list several nodes with --node and no --witness, the default is always rented',
     )
     .option('--name <name>', "the lab's name (default: the folder's name)")
     .option('--domain <domain>', "the lab's DNS domain (default: NAME.internal)")
