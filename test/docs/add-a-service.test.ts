@@ -100,69 +100,23 @@ test('the tests that apply to every service pass with the new service', () => {
   )
 })
 
-/** The type checker fails if this differs from the interface, which includes OptionalRendererHooks. */
-const members: { readonly [Name in keyof Renderer]-?: undefined extends Renderer[Name] ? 'no' : 'yes' } = {
-  service: 'yes',
-  version: 'yes',
-  schema: 'yes',
-  problems: 'yes',
-  settings: 'yes',
-  parts: 'yes',
-  groups: 'yes',
-  transition: 'yes',
-  storedSettings: 'no',
-  advice: 'no',
-  flows: 'no',
-  rollback: 'no',
-  reloadCheck: 'no',
-  effects: 'no',
-  edits: 'no',
-  revokedAccess: 'no',
-  groupProblems: 'no',
-  secretProblems: 'no',
-  secretConflicts: 'no',
-  hasIndependentSecrets: 'no',
-  isDefinedInLabFile: 'no',
-  hasNamedMembers: 'no',
-  reader: 'no',
-  pools: 'no',
-  backendQuery: 'no',
-  secretRecipes: 'no',
-  relays: 'no',
-  unauthenticatedListeners: 'no',
-  carrying: 'no',
-  routing: 'no',
-  hosting: 'no',
-  clustering: 'no',
-  repositories: 'no',
-  filtering: 'no',
-  listedFlows: 'no',
-  flowProblems: 'no',
-  packetFilter: 'no',
-  flowSnippet: 'no',
-  missed: 'no',
-  cluster: 'no',
-  quorumDevice: 'no',
-  withoutQuorumDevice: 'no',
-  dhcpServer: 'no',
-  failover: 'no',
-  diskGroups: 'no',
-  antiAffinity: 'no',
-  storageNodes: 'no',
-  guestOrder: 'no',
-  needsGuestOrder: 'no',
-  passthrough: 'no',
-  making: 'no',
-  carried: 'no',
-  program: 'no',
-  clientProfiles: 'no',
-  checks: 'no',
+type RequiredMember = { [Name in keyof Renderer]-?: undefined extends Renderer[Name] ? never : Name }[keyof Renderer]
+
+/** The type checker fails if this differs from the interface. */
+const requiredMembers: Readonly<Record<RequiredMember, true>> = {
+  service: true,
+  version: true,
+  schema: true,
+  problems: true,
+  settings: true,
+  parts: true,
+  groups: true,
+  transition: true,
 }
 
-test('the table lists every member of a renderer once, and says whether it is required', () => {
-  const rows = [...page.matchAll(/^\| `(\w+)` +\| (\w+) +\| \S/gm)].map(([, name, required]) => `${name}: ${required}`)
-  const expected = Object.entries(members).map(([name, required]) => `${name}: ${required}`)
-  assert.equal(rows.toSorted(), expected.toSorted())
+test('the table lists every required member of a renderer once', () => {
+  const rows = [...page.matchAll(/^\| `(\w+)` +\| \S/gm)].map(([, name = '']) => name)
+  assert.equal(rows.toSorted(), Object.keys(requiredMembers).toSorted())
 })
 
 test.run()

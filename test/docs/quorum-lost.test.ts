@@ -3,7 +3,7 @@
  * The servers are rented, so that they have a VPN. test/proxmox/rebuild-three-nodes.test.ts runs the page's rebuild.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -207,7 +207,7 @@ const whole = async () => {
       ['110', '111'],
     )
     await typed('Get files from a node backup', second)
-    assert.ok(existsSync('pve1/pve/corosync.conf'))
+    assert.is(globSync(join(folder, 'home/pve1.*/pve/corosync.conf')).length, 1)
   } finally {
     for (const each of open) await each.close()
     process.chdir(here)
