@@ -8,7 +8,7 @@ import { fetchRefsAdvice } from '../../scripts/lib/bundle/revisions/git.ts'
 import type { DeployOutcome } from '../../scripts/lib/engine/outcome.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { buildGitLabFiles, startGitLab, type CapturedRun, type GitLab } from '../deployment/labs/git-lab.ts'
-import { pullRequestPage, readPage } from '../docs/manual.ts'
+import { readPage, workflowsPage } from '../docs/manual.ts'
 import { createTempFolder } from '../tools/folders.ts'
 
 const test = suite<{ lab: GitLab }>('the hold')
@@ -91,7 +91,7 @@ test("with the advised git setting, a pull neither lifts a hold nor loses what a
   const type = (command = '') => void execFileSync('sh', ['-c', command], { cwd: folder, stdio: 'pipe' })
   const share = ({ note }: CapturedRun) => type(/deployed is now at .*to share this: (.*)\)/.exec(note)?.[1])
   const [setting, pull] = [...fetchRefsAdvice.matchAll(/"(.*?)"/g)].map(([, command = '']) => command)
-  assert.match(readPage(pullRequestPage), `$ ${setting}\n$ ${pull}\n`)
+  assert.match(readPage(workflowsPage), `$ ${setting}\n$ ${pull}\n`)
 
   const { one, two } = await fail(lab)
   atOrigin('init', '--bare')

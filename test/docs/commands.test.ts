@@ -56,9 +56,22 @@ function listLanSteps(page: string): readonly Step[] {
   // The guides need a cluster, so this is the order without GitHub. first-day.test.ts has the review first.
   if (page === firstLabPage) return [...steps, ...readSection(pullRequestPage, firstDayTasks.deploy)]
   if (page !== pullRequestPage) return steps
-  const others = steps.filter(({ task }) => task !== firstDayTasks.container && task !== firstDayTasks.deploy)
+  const typedTasks = [firstDayTasks.container, firstDayTasks.deploy, firstDayTasks.merge]
+  const others = steps.filter(({ task }) => !typedTasks.includes(task))
   return [...pullRequestSteps, ...impliedSteps(firstDayTasks.container, 'git switch main'), ...mergeSteps, ...others]
 }
+
+/** The page on rented servers leaves these steps to the guide on HTTPS. */
+const certificateSteps = impliedSteps(
+  'Publish a service',
+  `cat >lab/services/acme.yaml <<'END'
+email: admin@example.com
+agreeToTerms: true
+certificates: { wiki: { names: [wiki.example.com] } }
+END`,
+  'quorate secrets keygen',
+  'quorate secrets generate acme.account',
+)
 
 /** The page refers to the first lab for the steps after "init", and says to merge each section that writes a file. */
 function listRentedSteps(): readonly Step[] {
@@ -66,6 +79,7 @@ function listRentedSteps(): readonly Step[] {
   return [...sections].flatMap(([task, steps]) => {
     if (task === firstDayTasks.init)
       return [...steps, ...impliedSteps(task, 'cd ../my-lab'), ...preparationSteps('Rented')]
+    if (task === 'Publish a service') return [...steps, ...certificateSteps, ...impliedSteps(task, ...mergeLines)]
     return steps.some(({ line }) => line.startsWith('cat ')) ? [...steps, ...impliedSteps(task, ...mergeLines)] : steps
   })
 }

@@ -22,7 +22,7 @@ import {
   type FirstDayShape,
   type FirstDayWorkstation,
 } from './first-day.ts'
-import { firstDayTasks, listYamlBlocks, pullRequestPage, readPage } from './manual.ts'
+import { firstDayTasks, listYamlBlocks, pullRequestPage, readPage, workflowsPage } from './manual.ts'
 import { enter, quorate, type Step } from './typing.ts'
 import { useOwnValues } from './own-values.ts'
 
@@ -155,13 +155,13 @@ firstDay('two nodes and a quorum device become a cluster with a container', () =
 
 const tunnelSteps = impliedSteps(
   'Let the runner reach the nodes',
-  `cat >lab/services/wireguard.yaml <<'END'\n${useOwnValues(listYamlBlocks(pullRequestPage)[0]!)}END`,
+  `cat >lab/services/wireguard.yaml <<'END'\n${useOwnValues(listYamlBlocks(workflowsPage)[0]!)}END`,
   ...mergeLines,
   'quorate peer runner --out ../runner-vpn',
 )
 
 firstDay('three nodes on a LAN become a cluster with a container, and a tunnel for the runner', () =>
-  typeFirstDay('Three nodes', firstDaySteps('Three nodes', tunnelSteps), (read) => {
+  typeFirstDay('Three nodes', [...firstDaySteps('Three nodes'), ...tunnelSteps], (read) => {
     const profile = readFileSync('../runner-vpn/pve1.conf', 'utf8')
     assert.match(profile, 'Endpoint = home.my-lab.alt:51801')
     assert.match(profile, '192.168.1.11/32, 192.168.1.12/31')

@@ -60,8 +60,13 @@ export const pullRequestSteps = [
   ...readSection(pullRequestPage, firstDayTasks.container),
 ]
 
-/** The squash merge of that branch, and the deployment that the merge starts. */
-export const mergeSteps = impliedSteps(firstDayTasks.container, 'git merge --squash wiki', ...mergeLines)
+/** The squash merge of that branch, which is GitHub's part, and the page's deployment after it. */
+export const mergeSteps = impliedSteps(
+  firstDayTasks.container,
+  'git merge --squash wiki',
+  "git commit -m 'Add the wiki'",
+  ...readSection(pullRequestPage, firstDayTasks.merge).map(({ line }) => line),
+)
 
 /** The commands between "init" and the first pull request, with the hosts of this shape. */
 export function preparationSteps(shape: FirstDayShape): readonly Step[] {
@@ -73,10 +78,10 @@ export function preparationSteps(shape: FirstDayShape): readonly Step[] {
     .map((step) => ({ ...step, line: step.line.replace(/pve1=SHA256.*/, pins) }))
 }
 
-/** The commands after "init --node". `runnerSteps` run after the first deployment, while the pull request is open. */
-export function firstDaySteps(shape: FirstDayShape, runnerSteps: readonly Step[] = []): readonly Step[] {
+/** The commands after "init --node". */
+export function firstDaySteps(shape: FirstDayShape): readonly Step[] {
   const deployment = readSection(shape === 'Rented' ? rentedPage : pullRequestPage, firstDayTasks.deploy)
-  return [...preparationSteps(shape), ...pullRequestSteps, ...deployment, ...runnerSteps, ...mergeSteps]
+  return [...preparationSteps(shape), ...pullRequestSteps, ...deployment, ...mergeSteps]
 }
 
 /** The commands after "init --server", which has pinned the host keys of the nodes, but not that of a quorum device. */
@@ -87,6 +92,9 @@ export function stepsAfterServerInit(shape: FirstDayShape): readonly Step[] {
     return shape === 'Two nodes' ? [{ ...step, exit: 0 }] : []
   })
 }
+
+/** Pins the host keys as "init --server" does, for a test that cannot use that option. */
+export const pinNodesSteps = impliedSteps(firstDayTasks.init, 'quorate trust pve1=SHA256:… pve2=SHA256:… pve3=SHA256:…')
 
 export const growthSteps = readSection('docs/operate/nodes.md', firstDayTasks.growth)
 

@@ -1,4 +1,4 @@
-/** Checks the home lab that docs/examples/README.md describes. test/demo/home-lab.test.ts deploys it. */
+/** Checks the home lab that docs/examples/home-lab.md describes. test/demo/home-lab.test.ts deploys it. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -22,7 +22,7 @@ test('the home lab passes check without a warning', async () => {
 })
 
 test('the home lab only adds to what its init command writes', async () => {
-  const [, options = ''] = /quorate init \.\.\/home (.*)/.exec(readPage('docs/examples/README.md')) ?? []
+  const [, options = ''] = /quorate init \.\.\/home (.*)/.exec(readPage('docs/examples/home-lab.md')) ?? []
   const repository = join(createTempFolder(), 'home')
   const init = await quorate(['init', repository, ...options.split(' ')])
   assert.is(init.exit, 0, init.said)

@@ -10,6 +10,7 @@ export const readPage = (path: string) => readFileSync(join(repositoryRoot, path
 
 export const firstLabPage = 'docs/start/first-lab.md'
 export const pullRequestPage = 'docs/start/first-pull-request.md'
+export const workflowsPage = 'docs/operate/workflows.md'
 export const importPage = 'docs/start/existing-cluster.md'
 export const repairPage = 'docs/repair/failed-deployment.md'
 /** The only page whose examples are not for the LAN lab. */
@@ -22,6 +23,7 @@ export const firstDayTasks = {
   init: 'Create the repository',
   deploy: 'Deploy from your workstation',
   container: 'Open a pull request',
+  merge: 'Merge it',
   growth: 'Grow from one node to three',
 }
 

@@ -15,7 +15,7 @@ import { k3sTestDoubleChecksum } from '../deployment/labs/k3s-double.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
 import { applyLabEdit } from '../rehearsal/edited-lab.ts'
 import { withEnvironment } from '../tools/environment.ts'
-import { initOptions, readSection } from './first-day.ts'
+import { initOptions, pinNodesSteps, readSection } from './first-day.ts'
 import { rentedLabPage } from './manual.ts'
 import { enter, quorate, withKeys } from './typing.ts'
 
@@ -47,7 +47,9 @@ async function type(line: string, expected = 0): Promise<string> {
 async function copyLab(): Promise<void> {
   // The page needs only this part of "npm install".
   cpSync(join(repositoryRoot, 'lab'), 'node_modules/quorate/lab', { recursive: true })
+  writeFileSync('lab/known_hosts', '# pinned by init\n')
   for (const { line } of readSection(rentedLabPage, 'Copy the lab')) await type(line)
+  assert.is(readFileSync('lab/known_hosts', 'utf8'), '# pinned by init\n')
   rmSync('node_modules', { recursive: true })
   assert.match(readFileSync('lab/nodes/pve1.yaml', 'utf8'), '=../../node_modules/quorate/lab.schema.json#')
 
@@ -64,7 +66,7 @@ async function deployLab(rendering: LabRendering): Promise<void> {
     writeInstallerFiles(lab, rendering)
     addTestDoubles(join(folder, 'hosts/.lab/bin'))
 
-    for (const { line, exit } of readSection(rentedLabPage, 'Deploy')) {
+    for (const { line, exit } of [...pinNodesSteps, ...readSection(rentedLabPage, 'Deploy')]) {
       const said = await type(withKeys(line, lab, rendering), exit)
       if (exit !== 0) assert.match(said, '/etc/network/interfaces')
     }

@@ -179,10 +179,11 @@ test('the README lists the steps of the first deployment in order, with the node
   const steps = ['npm install', 'quorate trust pve1=SHA256', 'pve3=SHA256', '--import --server 198.51.100.11']
   const rest = [
     'quorate secrets set',
-    'quorate plan',
+    'Commit. ',
     'quorate deploy`',
     'quorate deploy --apply',
     'first-pull-request.md',
+    'operate/workflows.md',
   ]
   const places = [...steps, ...rest].map((step) => readme.indexOf(step))
   assert.not.ok(places.includes(-1), places.join())

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { parse, stringify } from 'yaml'
 import { repositoryRoot } from '../../conventions/source-tree.ts'
-import { readSection, typeSteps } from '../../docs/first-day.ts'
+import { pinNodesSteps, readSection, typeSteps } from '../../docs/first-day.ts'
 import { readPage, rentedLabPage } from '../../docs/manual.ts'
 import { applyMergePatch, type LabValues } from '../../settings/lab-files.ts'
 import { createWorkstation } from '../harness/first-day.ts'
@@ -58,7 +58,7 @@ export function patchLabFiles(lab: string, files: LabValues): void {
 
 export async function deployByPage(servers: ExampleServers): Promise<void> {
   const { user, nodes } = servers
-  await typeSteps(readSection(rentedLabPage, 'Deploy'), createWorkstation(user, nodes))
+  await typeSteps([...pinNodesSteps, ...readSection(rentedLabPage, 'Deploy')], createWorkstation(user, nodes))
   assert.match((await user.quorate('deploy --apply')).output, 'nothing to do, so nothing was written')
 
   const pve3 = '192.0.2.13'
@@ -68,9 +68,9 @@ export async function deployByPage(servers: ExampleServers): Promise<void> {
 
 export const testPassword = (name: string): string => `of-${name}`
 
-/** Follows "Add a person" in docs/guides/desktops.md, for Anna and Ben. */
+/** Follows "Add a person" in docs/examples/rented-lab.md, for Anna and Ben. */
 export async function addPeople(nodes: ProxmoxNodes): Promise<void> {
-  const guide = readPage('docs/guides/desktops.md')
+  const guide = readPage(rentedLabPage)
   const [person, newGroup, newMember] = guide.match(/(?<=```ldif\n)[^`]+/g) ?? []
   const commands = (guide.match(/(?<=^\$ )ldap.*/gm) ?? []).join('\n')
 
