@@ -13,7 +13,6 @@ import type { Group, ReloadCheck } from './shared/model/group.ts'
 import type { RolloutTransition } from './shared/model/transition.ts'
 import type { Finding } from './shared/model/findings.ts'
 
-export * from './deprecated-names.ts'
 export type { CephSettings } from './shared/model/ceph-settings.ts'
 export * from './shared/model/host-effect.ts'
 export type * from './shared/model/managed-file.ts'

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'uvu'
@@ -24,9 +25,9 @@ function repository(registry: string | null): string {
   return folder
 }
 
-const motd = `import { quiet } from 'quorate/renderer'
+const motd = `import { noEffect } from 'quorate/renderer'
 import file from './motd.njk'
-export const renderers = [{ service: 'motd', effect: quiet, file }]`
+export const renderers = [{ service: 'motd', effect: noEffect, file }]`
 
 test("the built-in renderers are used in quorate's repository, and in one without a registry", async () => {
   assert.is(await loadServiceRenderers(quoratePackageRoot), own)
@@ -47,6 +48,15 @@ test("a repository's registry replaces the built-in one, and can import template
   const effect = { acts: [], interrupts: [], maxSeconds: 0 }
   const file = { name: 'renderers/motd.njk', text: 'hello {{ name }}\n' }
   assert.equal(loaded, [{ service: 'motd', effect, file }])
+})
+
+test('an import that quorate/renderer lacks is refused with its name and a pointer to the changelog', async () => {
+  const folder = repository(motd.replaceAll('noEffect', 'quiet'))
+  writeFileSync(join(folder, 'package.json'), '{}')
+  const launcher = join(quoratePackageRoot, 'scripts/launcher.js')
+  const { status, stderr } = spawnSync(process.execPath, [launcher, 'check'], { cwd: folder, encoding: 'utf8' })
+  assert.is(status, 1, stderr)
+  assert.match(stderr, /'quiet'[^]*CHANGELOG\.md/)
 })
 
 test("quorate/renderers in a registry resolves to the running build's list", async () => {

@@ -288,7 +288,7 @@ test('a missing ssh2 library is reported as such, not as an unreachable host', a
   assert.is(status, 4)
 })
 
-const motd = `import { quiet, type Renderer } from 'quorate/renderer'
+const motd = `import { noEffect, type Renderer } from 'quorate/renderer'
 import { renderers as own } from 'quorate/renderers'
 import text from './motd.njk'
 
@@ -304,9 +304,9 @@ const motd: Renderer = {
       layer: 1,
       reach: 'host',
       files: [
-        { path: '/etc/motd', mode: '0644', owner: 'root:root', store: 'disk', text: [text.text, host, '\\n'], from: [], onChange: quiet },
+        { path: '/etc/motd', mode: '0644', owner: 'root:root', store: 'disk', text: [text.text, host, '\\n'], from: [], onChange: noEffect },
       ],
-      onRemove: quiet,
+      onRemove: noEffect,
       needs: { packages: {}, directories: [] },
       check: [],
       probe: [],

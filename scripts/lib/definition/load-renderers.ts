@@ -82,10 +82,13 @@ function rethrowFor(registry: string): (error: unknown) => never {
 }
 
 function registryError(registry: string, reason: string, cause?: unknown): FailureError {
+  const importsUnknownName = /\/renderer\.js' does not provide an export/.test(reason)
   return failed('renderers-unusable', registry, {
     what: `the renderer registry cannot be loaded: ${reason}`,
     now: 'nothing was rendered or changed',
-    next: "fix the registry; see quorate's docs/contributing/add-a-service.md for an example",
+    next: importsUnknownName
+      ? "correct the import; if an upgrade has renamed that export, quorate's CHANGELOG.md says how to find the new name"
+      : "fix the registry; see quorate's docs/contributing/add-a-service.md for an example",
     exit: 1,
     cause,
   })
