@@ -30,7 +30,6 @@ const report: BenchReport = {
     changed: { ...compared, files: 12, soakSeconds: 15 },
     delayed: { ms: 80, unchanged: compared, changed: compared },
     roundTrips: { unchanged: 20, changed: 60, step: 40 },
-    ansible: null,
   },
   preview: { example: stages, cells: stages, oneVpn: stages },
   rollouts: [

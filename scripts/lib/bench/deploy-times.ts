@@ -48,7 +48,6 @@ export async function benchmarkDeployments(
       changed: { ...direct.changed, files: agentFileCount, soakSeconds },
       delayed: { ms: delay, unchanged: delayed.unchanged, changed: delayed.changed },
       roundTrips: await countRoundTrips(environment, hosts),
-      ansible: null,
     }
   } finally {
     await environment.close()

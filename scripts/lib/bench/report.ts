@@ -32,11 +32,6 @@ export interface BenchReport {
     }
     /** Round trips per host, counted with the delay on. `step` is what one step adds, including writing its record. */
     readonly roundTrips: { readonly unchanged: number; readonly changed: number; readonly step: number }
-    /**
-     * Always null. Older releases reported here how long Ansible took to deploy the benchmark's 12 files and one unit.
-     * `ansibleSeconds` in `rollouts` is more informative.
-     */
-    readonly ansible: null
   } | null
   /** Median milliseconds per stage, for the example lab and for synthetic labs of 300 hosts. */
   readonly preview: PreviewTimes
