@@ -11,8 +11,6 @@
 #   deployed.sh revert COMMIT       pushes a branch that reverts COMMIT to the deployed files, and prints the result:
 #                                   made, conflicts (with later merges), refused, or none (there is nothing to revert)
 #   deployed.sh prune COMMIT        deletes the revert branches of COMMIT and its ancestors, except those that someone has changed
-#   deployed.sh begin COMMIT        marks a commit as unfinished at the origin and prints "made", unless a commit is already marked;
-#                                   only for a deploy.yml that was kept from an earlier version
 #
 # GitHub refuses a workflow's token any ref to a commit with a workflow file that no branch has, such as a commit from before an upgrade. The ref then
 # points to a marker: a child of that commit with the main branch's .github folder. This script and quorate read a marker as its parent.
@@ -202,14 +200,6 @@ head)
 prune)
   hash "$2"
   prune "$2"
-  ;;
-begin)
-  hash "$2"
-  there=$(at "$unfinished")
-  if [ -z "$there" ]; then
-    point "$unfinished" '' "$2"
-    echo made
-  fi
   ;;
 move)
   hash "$3" "$4"

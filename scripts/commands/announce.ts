@@ -42,8 +42,6 @@ export interface AnnounceCommandOptions {
   /** Exit code of `deploy`. Used if there is no outcome. */
   readonly exit?: string
   readonly revert?: RevertBranchState
-  /** Ignored, because the outcome says this. Earlier workflows derive it from a ref, which no longer decides. */
-  readonly held?: 'yes' | 'no'
   readonly repository?: string
   readonly author?: string
   readonly dryRun: boolean
@@ -117,19 +115,12 @@ async function reportDeployment(request: Announcement, file: string, terminal: T
   const result = { outcome, commit, head: parseCommitHash('--head', request.head), exit: request.exit ?? null }
   // An unreadable event must not prevent the report.
   const event = await readGitHubWorkflowEvent(environment['GITHUB_EVENT_PATH']).catch(() => null)
-  const isWorkflowOutdated = await isDeployWorkflowOutdated(environment)
-  const context = { ...workflowContext(request), inputs: event?.inputs ?? {}, isWorkflowOutdated }
+  const context = { ...workflowContext(request), inputs: event?.inputs ?? {} }
   if (doesRevertHelp(outcome)) setStepFlag('revert', environment)
   const listener = { log, warn: (warning: string) => printWarning(terminal, warning) }
   if (!request.dryRun)
     await reportDeploymentToGitHub(result, context, await resolveReportTarget(request), listener, event?.queuedCommits)
   return deploymentSummaryMarkdown(result, context)
-}
-
-/** The workflows stay as they are if someone installs a new quorate and does not run `upgrade`. */
-async function isDeployWorkflowOutdated({ GITHUB_WORKSPACE: root = '.' }: NodeJS.ProcessEnv): Promise<boolean> {
-  const text = await readFile(join(root, '.github/workflows/deploy.yml'), 'utf8').catch(() => null)
-  return text !== null && !text.includes('inputs.adopt')
 }
 
 async function readDocument<Document>(file: string, name: JsonOutputSchemaName): Promise<Document> {

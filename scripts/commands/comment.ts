@@ -23,7 +23,7 @@ import {
 import { isIgnoredByRehearsal, passRehearsalCheck } from '../lib/review/github/rehearsal-check.ts'
 import { readReviewFolder } from '../lib/review/github/review-folder.ts'
 import { findReviewRuns, parseReviewRuns } from '../lib/review/github/review-runs.ts'
-import type { ReviewData, RehearsalJob } from '../lib/review/review-data.ts'
+import type { ReviewData } from '../lib/review/review-data.ts'
 import { formatReviewVerdict } from '../lib/review/verdict.ts'
 import { setGitHubActionsStepOutputs } from '../lib/review/github/workflow-commands.ts'
 import type { TerminalOutput } from '../cli/terminal.ts'
@@ -81,7 +81,7 @@ export async function runCommentCommand(
     throw usageError(`--artifact ${JSON.stringify(artifact)} is not an https URL`)
   const review = {
     ...(await loadReview(options, terminal)),
-    rehearsalJob: runs?.rehearsalJob ?? inferRehearsalJob(event),
+    rehearsalJob: runs?.rehearsalJob,
     isDeployEnabled: /^(?:true|manual)$/i.test(environment['QUORATE_DEPLOY'] ?? ''),
   }
   if (!options.dryRun) return await postComment({ ...options, event, environment, terminal }, review, artifact)
@@ -98,12 +98,6 @@ async function loadReview(options: CommentCommandOptions, terminal: TerminalOutp
   if (!dryRun || review !== undefined || (base === undefined && existsSync('review')))
     return await readReviewFolder(review ?? 'review')
   return await (await import('../cli/working-tree-review.ts')).buildWorkingTreeReview(lab, base, terminal)
-}
-
-/** In older workflows, the rehearsal is a job of the review's run. If that run fails after a valid review, so did the job. */
-function inferRehearsalJob({ triggeringRun: run }: GitHubWorkflowEvent): RehearsalJob | undefined {
-  if (run === null || run.conclusion === null || run.conclusion === 'success') return undefined
-  return { state: 'failed', url: null }
 }
 
 async function postComment(request: CommentRequest, review: Review, artifact: string | null): Promise<ExitCode> {

@@ -55,7 +55,7 @@ async function merge(context: Context, number: number, files: Parameters<GitLab[
   return commit
 }
 
-/** Runs the jobs of the earlier deploy.yml, with its job "begin" and --held. With `breaksOff`, the runner dies during the deployment and reports no result. */
+/** Runs the jobs of deploy.yml. With `breaksOff`, the runner dies during the deployment and reports no result. */
 async function run(context: Context, { by, breaksOff = false }: { by?: string; breaksOff?: boolean } = {}) {
   const { lab } = context
   const { git, folder } = lab.repository
@@ -65,12 +65,9 @@ async function run(context: Context, { by, breaksOff = false }: { by?: string; b
     git('update-ref', '-d', ref)
   }
   const script = (...args: readonly string[]) => runDeployedScript(folder, ...args)
-  const begun = script('begin', commit)
-  assert.is(begun.status, 0)
   assert.is(script('fetch').status, 0)
   const local = (name: string) => git('for-each-ref', '--format=%(objectname)', `refs/quorate/${name}`).trim()
   const before = { deployed: local('deployed'), unfinished: local('unfinished') }
-  if (begun.printed === 'made') git('update-ref', '-d', 'refs/quorate/unfinished')
   const { exit, out } = await lab.deploy({ json: true, ...(by === undefined ? {} : { at: by }) })
   const outcome = join(folder, 'node_modules/outcome.json')
   rmSync(outcome, { force: true })
@@ -80,12 +77,11 @@ async function run(context: Context, { by, breaksOff = false }: { by?: string; b
     assert.is(script('move', 'deployed', before.deployed, local('deployed')).status, 0)
     assert.is(script('move', 'unfinished', before.unfinished, local('unfinished')).status, 0)
   }
-  if (exit !== 0 || breaksOff) {
+  if (exit !== 0 && !breaksOff) {
     script('fetch')
     revert = script('revert', commit).printed as RevertBranchState
   }
-  const held = breaksOff || local('unfinished') !== '' ? 'yes' : 'no'
-  await runAnnounce(context, { outcome, commit, revert, held, ...(breaksOff ? { exit: '' } : { exit: String(exit) }) })
+  await runAnnounce(context, { outcome, commit, revert, exit: breaksOff ? '' : String(exit) })
   return { exit, revert }
 }
 
@@ -223,11 +219,11 @@ test('merging the revert branch restores the deployed state, and is not blocked'
 
 test('a lost runner reports an unknown result, and the next merge continues', async (context) => {
   const { afterMerge } = context.github
-  await merge(context, 1, labWithBanner('one'))
+  const one = await merge(context, 1, labWithBanner('one'))
   await run(context)
-  const two = await merge(context, 2, labWithBanner('two'))
+  await merge(context, 2, labWithBanner('two'))
   await run(context, { breaksOff: true })
-  assert.is(at(context, 'refs/quorate/unfinished'), two)
+  assert.equal([at(context, 'refs/quorate/deployed'), at(context, 'refs/quorate/unfinished')], [one, ''])
   assert.match(afterMerge.issues[0]?.body ?? '', '❌ result unknown')
   const three = await merge(context, 3, labWithBanner('three'))
   assert.is((await run(context)).exit, 0)
@@ -259,7 +255,7 @@ test('the revert branch of a failed upgrade keeps the workflows, and is deployed
   await mergeUpgrade(context, 1, labWithBanner('one'))
   await run(context)
   const two = await mergeUpgrade(context, 2, labWithBanner('two', true))
-  assert.equal(await run(context, { breaksOff: true }), { exit: 3, revert: 'made' })
+  assert.equal(await run(context), { exit: 3, revert: 'made' })
   const { repository } = context.lab
   repository.git('fetch', '-q', 'origin')
   repository.git('merge', '-q', `origin/quorate/revert-${two.slice(0, 12)}`)

@@ -1,4 +1,4 @@
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { suite } from 'uvu'
 import * as assert from 'uvu/assert'
@@ -6,7 +6,6 @@ import { runAnnounceCommand, type AnnounceCommandOptions } from '../../scripts/c
 import { FailureError } from '../../scripts/lib/failure.ts'
 import type { DriftJsonOutput } from '../../scripts/lib/review/github/announce-drift.ts'
 import { assertContract } from '../contracts/contract.ts'
-import { repositoryRoot } from '../conventions/source-tree.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { createTempFolder } from '../tools/folders.ts'
 import { commit, sampleEndings } from './endings.ts'
@@ -165,13 +164,13 @@ test('a blocked commit is reported in one comment on the open issue, and gets no
   assert.equal([afterMerge.issues.length, afterMerge.issues[1]?.state], [2, 'open'], 'closing it resolves nothing')
 })
 
-test('the outcome decides whether later commits are held and a revert is offered, whatever the workflow says', async (context) => {
+test('the outcome decides whether later commits are held and a revert is offered', async (context) => {
   const outputs = join(context.folder, 'outputs')
-  const say = async (name: string, held: 'yes' | 'no') => {
+  const say = async (name: string) => {
     const outcome = join(context.folder, 'outcome.json')
     await writeFile(outcome, JSON.stringify(sampleEndings[name]?.outcome))
     await writeFile(outputs, '')
-    const options = { outcome, commit, held, revert: 'made', dryRun: true } as const
+    const options = { outcome, commit, revert: 'made', dryRun: true } as const
     const { out } = await runAnnounce(context, options, { GITHUB_OUTPUT: outputs })
     return [
       out.includes('Later commits are not held'),
@@ -179,10 +178,10 @@ test('the outcome decides whether later commits are held and a revert is offered
       await readFile(outputs, 'utf8'),
     ]
   }
-  assert.equal(await say('reverted', 'no'), [false, true, 'revert=true\n'])
-  assert.equal(await say('person', 'yes'), [true, true, 'revert=true\n'])
-  assert.equal(await say('held', 'yes'), [false, false, ''])
-  assert.equal(await say('broke-off', 'yes'), [true, false, ''])
+  assert.equal(await say('reverted'), [false, true, 'revert=true\n'])
+  assert.equal(await say('person'), [true, true, 'revert=true\n'])
+  assert.equal(await say('held'), [false, false, ''])
+  assert.equal(await say('broke-off'), [true, false, ''])
 })
 
 async function writeRefusal({ folder }: Context, code: string): Promise<string> {
@@ -201,19 +200,12 @@ test('an older commit that runs last is not reported, but hosts that are ahead o
   assert.match(issues[0]?.body ?? '', '`at` set to `9e8d7c6`')
 })
 
-test("the advice fits the repository's workflow and the inputs of the run", async (context) => {
+test('the advice keeps the inputs of the run', async (context) => {
   const options = { outcome: await writeRefusal(context, 'unmanaged-files'), dryRun: true }
   const event = join(context.folder, 'event.json')
   await writeFile(event, JSON.stringify({ inputs: { at: '', without: 'pve3' } }))
-  const say = async (root: string) =>
-    (await runAnnounce(context, options, { GITHUB_EVENT_PATH: event, GITHUB_WORKSPACE: root })).out
-  assert.match(await say(repositoryRoot), 'with `adopt` set to `9e8d7c6` and `without` set to `pve3`')
-  await mkdir(join(context.folder, '.github/workflows'), { recursive: true })
-  await writeFile(
-    join(context.folder, '.github/workflows/deploy.yml'),
-    'on: { workflow_dispatch: { inputs: { at: } } }',
-  )
-  assert.match(await say(context.folder), 'add `--adopt --without pve3`')
+  const { out } = await runAnnounce(context, options, { GITHUB_EVENT_PATH: event })
+  assert.match(out, 'with `adopt` set to `9e8d7c6` and `without` set to `pve3`')
 })
 
 test('a missing or incomplete outcome file never counts as a success', async (context) => {

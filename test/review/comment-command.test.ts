@@ -237,17 +237,6 @@ test('in a merge queue, nothing is posted', async (context) => {
   assert.equal([exit, context.github.asked], [0, []])
 })
 
-test('in an older workflow, a run that fails after a valid review counts as a failed rehearsal', async (context) => {
-  await writeReviewFiles(context.folder, 'password', { rehearsal: null })
-  const headline = async (conclusion: string) => {
-    const call = { options: { dryRun: true }, event: followingEvent(sampleHeadCommit, { conclusion }) }
-    return /^### (.*) &nbsp;/m.exec((await runComment(context, call)).out)?.[1]
-  }
-  assert.is(await headline('success'), '✅ Configures keepalived on 3 hosts.')
-  for (const conclusion of ['failure', 'timed_out'])
-    assert.is(await headline(conclusion), '⚠️ Configures keepalived on 3 hosts. The rehearsal did not finish.')
-})
-
 test('the check "rehearse" is passed only if its workflow has no run because of the changed paths', async (context) => {
   const { github, folder } = context
   await writeReviewFiles(folder, 'nothing')

@@ -59,12 +59,6 @@ test('one manual run answers all refusals, and keeps the inputs and the commit o
   assertSafeMarkdown(report(refusedBy(down), { inputs: { override: hostileTexts.join(' ') } }).text, 65_536)
 })
 
-test('a workflow without the inputs is not told to use them', () => {
-  const { text, labels } = report(refusedBy(existing), { isWorkflowOutdated: true })
-  assert.equal(labels, ['Continue', 'Upgrade', 'Fix'])
-  assert.match(text, 'on a workstation, pull main and add `--adopt`')
-})
-
 test('each kind of refusal offers only the steps that can end it', () => {
   const cases: readonly (readonly [Failure, readonly string[]])[] = [
     [refusal('no-safe-order', 'accept the outage with  deploy --accept-outage dns'), ['Fix', 'Workstation']],

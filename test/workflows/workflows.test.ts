@@ -247,7 +247,6 @@ test('the refs are fetched and moved in both directions, but only from the expec
     assert.is(run().status, 2)
     const option = '--receive-pack=touch owned;git-receive-pack'
     const wrong = [
-      ['begin', option],
       ['move', 'deployed', first, option],
       ['move', 'deployed', option, first],
       ['revert', 'main'],
@@ -259,21 +258,20 @@ test('the refs are fetched and moved in both directions, but only from the expec
   }
 })
 
-test('"begin" keeps an existing unfinished marker, which is removed only if its commit is named', async () => {
+test('the unfinished ref is removed only if its commit is named', async () => {
   const { clone, at, run, close } = await remote()
   try {
     const first = await clone.commit({ a: '1' })
     const second = await clone.commit({ a: '2' })
     clone.git('push', '-q', 'origin', 'main')
-    assert.equal([run('begin', first).printed, run('begin', second).printed], ['made', ''])
-    assert.is(at('refs/quorate/unfinished'), first, 'the oldest unfinished commit stays marked')
+    assert.is(run('move', 'unfinished', '', first).status, 0)
     assert.is.not(run('move', 'unfinished', second, '').status, 0)
     assert.is(run('move', 'unfinished', first, first).status, 0)
     assert.is(at('refs/quorate/unfinished'), first)
     assert.is(run('move', 'unfinished', first, '').status, 0)
     assert.is(at('refs/quorate/unfinished'), '')
     clone.git('remote', 'set-url', 'origin', join(clone.folder, 'nowhere'))
-    assert.is.not(run('begin', first).status, 0, 'an unreachable origin fails the script')
+    assert.is.not(run('move', 'unfinished', '', first).status, 0, 'an unreachable origin fails the script')
     assert.is.not(run('fetch').status, 0)
   } finally {
     await close()
@@ -409,9 +407,9 @@ test('a commit with older workflows is recorded through a marker commit, which e
     const old = await clone.commit({ '.github/workflows/a.yml': '1', a: '1' })
     const head = await clone.commit({ '.github/workflows/a.yml': '2', a: '2' })
     clone.git('push', '-q', 'origin', 'main')
-    const begun = run('begin', old)
-    assert.equal([begun.status, begun.printed], [0, 'made'])
-    assert.match(begun.words, 'without `workflows` permission')
+    const moved = run('move', 'unfinished', '', old)
+    assert.is(moved.status, 0)
+    assert.match(moved.words, 'without `workflows` permission')
     assert.is(run('move', 'deployed', '', head).status, 0)
     for (const attempt of ['first', 'repeated']) assert.is(run('move', 'deployed', head, old).status, 0, attempt)
     assert.is(clone.git('rev-parse', `${at('refs/quorate/deployed')}^`).trim(), old)
@@ -432,7 +430,7 @@ test('a push is retried after a server error', async () => {
     const commit = await clone.commit({ a: '1' })
     const hook = '#!/bin/sh\nrm "$0"\necho Internal Server Error >&2\nexit 1\n'
     writeFileSync(join(origin.folder, 'bare.git/hooks/pre-receive'), hook, { mode: 0o755 })
-    assert.equal([run('begin', commit).printed, at('refs/quorate/unfinished')], ['made', commit])
+    assert.equal([run('move', 'unfinished', '', commit).status, at('refs/quorate/unfinished')], [0, commit])
   } finally {
     await close()
   }
@@ -697,12 +695,9 @@ test('every script and local action that a workflow uses exists', () => {
 
 test('every workflow gets Node.js 26 from the setup action', () => {
   const choosing = [...workflows, ...actions].filter(({ text }) => /setup-node|node-version/.test(text))
-  const actionInputs = choosing.map(
-    ({ text }) => (parse(text) as { inputs?: Record<string, { default: string }> }).inputs,
-  )
   assert.equal(
-    actionInputs.map((inputs) => inputs?.['node-version']?.default),
-    ['26'],
+    choosing.map(({ text }) => text.match(/node-version.*/g)),
+    [["node-version: '26'"]],
   )
 })
 

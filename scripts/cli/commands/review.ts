@@ -130,7 +130,6 @@ export function registerGitHubCliCommands(add: RegisterCliCommand): void {
   const loadAnnounce = async () => (await import('../../commands/announce.ts')).runAnnounceCommand
   const example = 'announce --outcome outcome.json --dry-run'
   const revert = new Option('--revert <state>', 'state of the branch that reverts the change')
-  const held = new Option('--held <state>', 'ignored, because the outcome says whether later commits are held')
   add('announce', 'report the result of deploy, drift or upkeep on GitHub', example, loadAnnounce)
     .option(
       '--outcome <file>',
@@ -142,7 +141,6 @@ export function registerGitHubCliCommands(add: RegisterCliCommand): void {
     .option('--head <hash>', 'the head of the main branch; a commit that a later one has overtaken is not reported')
     .option('--exit <code>', 'exit code of "deploy", used if there is no outcome file')
     .addOption(revert.choices(revertBranchStates))
-    .addOption(held.choices(['yes', 'no']))
     .option('--repository <owner/name>', 'the repository to report to (default: GITHUB_REPOSITORY)')
     .option('--author <login>', 'author of earlier reports, which are updated (default: the account of GITHUB_TOKEN)')
     .option('--dry-run', 'print the report instead of posting it', false)

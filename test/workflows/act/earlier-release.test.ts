@@ -1,5 +1,5 @@
 import { createTakeoverSuite } from './harness/takeover-suite.ts'
 
-const test = createTakeoverSuite('earlier', { marksBeforeInstalling: true, rehearsesIn: 'pull-request' })
+const test = createTakeoverSuite('earlier', { keepsWorkflows: false })
 
 test.run()

@@ -1,5 +1,5 @@
 import { createTakeoverSuite } from './harness/takeover-suite.ts'
 
-const test = createTakeoverSuite('last', { marksBeforeInstalling: false, rehearsesIn: 'rehearsal' })
+const test = createTakeoverSuite('last', { keepsWorkflows: true })
 
 test.run()

@@ -17,8 +17,6 @@ export interface RecoveryContext {
   readonly revert: RevertBranchState | null
   /** The inputs of this run, which the next manual run needs too. */
   readonly inputs?: ManualRunInputs
-  /** Set if deploy.yml is from an earlier version, whose only input is `at`. */
-  readonly isWorkflowOutdated?: boolean
 }
 
 /** Running the same commit again ends in the same way. */
@@ -120,7 +118,7 @@ function describeLaterCommits({ outcome, exit }: DeploymentExit): string {
 }
 
 function listManualRunSteps({ outcome, commit, head }: DeploymentExit, context: RecoveryContext): string[] {
-  const { inputs: before = {}, isWorkflowOutdated = false } = context
+  const { inputs: before = {} } = context
   const failures = listFailures(outcome)
   if (outcome === null || commit === null || outcome.exit === 2) return []
   const short = commit.slice(0, 7)
@@ -137,13 +135,7 @@ function listManualRunSteps({ outcome, commit, head }: DeploymentExit, context: 
   let effect = `; that ${effects.join(' and ')}`
   if ((answer.adopt ?? answer.override) !== undefined)
     effect += `, and saves the old content on the host in ${codeSpan('/var/lib/quorate/adopted/')}`
-  if (!isWorkflowOutdated || names.every((name) => name === 'at'))
-    return [`Continue: ${manualRunMarkdown(inputs)}${effect}`]
-  const options = Object.entries(inputs).map(([name, value]) => (name === 'adopt' ? '--adopt' : `--${name} ${value}`))
-  return [
-    `Continue: on a workstation, pull main and add ${truncatedSpan(options.join(' '), 3000)} to ${codeSpan('npx --no-install quorate deploy --apply')}${effect}`,
-    `Upgrade: after ${codeSpan('npx --no-install quorate upgrade')}, a manual run of the workflow "deploy" takes these options as inputs`,
-  ]
+  return [`Continue: ${manualRunMarkdown(inputs)}${effect}`]
 }
 
 function listFixSteps({ outcome, exit }: DeploymentExit, { inputs = {} }: RecoveryContext): readonly string[] {
@@ -166,10 +158,7 @@ function listFixSteps({ outcome, exit }: DeploymentExit, { inputs = {} }: Recove
   return unique(fixes).map((fix) => `Fix: ${fix}`)
 }
 
-function listRetrySteps({ outcome, exit, head }: DeploymentExit, failures: readonly Failure[]): readonly string[] {
-  // Earlier workflows do not say where main is.
-  if (head == null && failures.some(({ code }) => code === 'hosts-ahead'))
-    return ['Close this issue: if the hosts have a later commit of main, nothing needs to be done']
+function listRetrySteps({ outcome, exit }: DeploymentExit, failures: readonly Failure[]): readonly string[] {
   if (exit === '1' || failures.some(({ code }) => causedByCommit.has(code))) return []
   if (outcome === null && exit === 'skipped')
     return ['Retry: once the error that the log shows is resolved, choose "Re-run all jobs" in the workflow run']
