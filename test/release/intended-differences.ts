@@ -194,5 +194,11 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
       where: printedPlans,
       lines: /^[-+] +(?:! |"detail": ")(?:laptop can reach|\S+@pve\S* (?:gets|loses)) /,
     },
+    {
+      reason: 'announce has no --held.',
+      where: /^help: announce --help: stdout$/,
+      lines: /^- +--held <state> /,
+    },
+    { reason: 'The version is new.', where: /^help: --version: stdout$/, lines: /^(?:-0\.3\.0|\+0\.4\.0)$/ },
   ],
 }
