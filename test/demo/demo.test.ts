@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
@@ -9,6 +9,7 @@ import { runDemoCommand } from '../../scripts/commands/demo.ts'
 import { FailureError } from '../../scripts/lib/failure.ts'
 import { assertContract } from '../contracts/contract.ts'
 import { removeHostFolders } from '../deployment/remove-hosts.ts'
+import { listDockerEvents } from '../deployment/simulated-docker.ts'
 import { readPage } from '../docs/manual.ts'
 import { recordingTerminal } from '../tools/recording-terminal.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
@@ -31,26 +32,39 @@ test.before((context) => {
 })
 test.after(({ folder }) => removeHostFolders(folder))
 
-test('creates the wiki as planned, then finds nothing to do, then rolls back a mistake', ({ folder, stdout }) => {
+test('creates the wiki as planned, then finds nothing to do, adds an application, and rolls back two changes', ({
+  folder,
+  stdout,
+}) => {
   const document = JSON.parse(stdout) as {
     outcomes: Record<
-      'first' | 'change' | 'again' | 'mistake',
+      'first' | 'change' | 'again' | 'application' | 'update' | 'mistake',
       { exit: number; rollout: string | null; steps: unknown[]; hosts: Record<string, { outcome: string }> }
     >
   }
   assertContract('demo', document)
-  const { first, change, again, mistake } = document.outcomes
+  const { first, change, again, application, update, mistake } = document.outcomes
   const ends = (run: { hosts: Record<string, { outcome: string }> }) =>
     Object.values(run.hosts).map(({ outcome }) => outcome)
   assert.is(first.exit, 0)
   const applied = Object.keys(change.hosts).filter((host) => change.hosts[host]!.outcome === 'applied')
   assert.equal(applied, ['dns1', 'dns2', 'wiki'])
   assert.match(readFileSync(join(folder, 'hosts/pve1/etc/pve/nodes/pve1/lxc/110.conf'), 'utf8'), 'hostname: wiki')
-  assert.equal([again.steps.length, ...ends(again)], [0, ...Array.from({ length: 6 }, () => 'unchanged')])
+  assert.equal([again.steps.length, ...ends(again)], [0, ...Array.from({ length: 7 }, () => 'unchanged')])
   const planned = JSON.parse(readFileSync(join(folder, 'plan.json'), 'utf8')) as { rollout: { digest: string } }
   assert.is(change.rollout, planned.rollout.digest, 'the reviewed rollout was executed')
+  assert.equal([application.exit, application.hosts['app1']?.outcome], [0, 'applied'])
+  assert.equal([update.exit, update.hosts['app1']?.outcome], [3, 'reverted'])
   assert.is(mistake.exit, 3)
-  assert.equal(ends(mistake), ['unchanged', 'unchanged', 'unchanged', 'reverted', 'unchanged', 'unchanged'])
+  assert.equal(ends(mistake), [
+    'unchanged',
+    'unchanged',
+    'unchanged',
+    'unchanged',
+    'reverted',
+    'unchanged',
+    'unchanged',
+  ])
 })
 
 test('keeps the bundles, the plan, the report and the hosts, with no private key in the report or the bundle', ({
@@ -75,14 +89,15 @@ test('keeps the bundles, the plan, the report and the hosts, with no private key
 
 test('tells the story of the README in two screens', ({ report }) => {
   const lines = report.trimEnd().split('\n')
-  assert.ok(lines.length <= 60, `${lines.length} lines`)
+  assert.ok(lines.length <= 80, `${lines.length} lines`)
   // A path is never wrapped.
   assert.equal(
     lines.filter((line) => line.length > 80 && !line.includes(tmpdir())),
     [],
   )
 
-  const [, file = '', comment = '', deployment = '', lockout = ''] = report.split(/^\d {2}/m)
+  const [, file = '', comment = '', deployment = '', application = '', update = '', lockout = ''] =
+    report.split(/^\d {2}/m)
   const guest = /# lab\/guests\/wiki\.yaml\n([^`]*)/.exec(readPage('README.md'))?.[1] ?? ''
   const withoutAddress = (text: string) => text.replace(/addresses: .*/, '')
   assert.is(withoutAddress(`${file.match(/(?<=^ +\+ ).*/gm)?.join('\n')}\n`), withoutAddress(guest))
@@ -90,8 +105,26 @@ test('tells the story of the README in two screens', ({ report }) => {
   // The creation runs beside the steps.
   assert.match(deployment, /wiki: creating container 110[^]*nothing to do/)
   assert.match(deployment, /1\/2 .*confirmed[^]*2\/2 .*confirmed[^]*nothing to do/)
+  assert.match(report, /^.*Docker are simulated/)
+  assert.match(application, /\+ notes: [^]*image: notes:1\.0[^]*app1: installed Docker/)
+  assert.match(update, /\+ +image: notes:2\.0[^]*saves its data[^]*exited with 1[^]*has restored/)
   assert.equal(lockout.match(/(?<=^ +\d\d:\d\d {2})\w+/gm), ['pve2', 'pve2', 'pve2'])
   assert.match(lockout, /pve2 would have stayed\s+unreachable/)
+})
+
+test('shows the data that the host has, and the damaged data that it has moved aside', ({ folder, report }) => {
+  const host = join(folder, 'hosts/app1')
+  const [attempt = ''] = globSync(join(host, 'var/lib/quorate-copies/notes/*/failed/*/note.txt'))
+  const [damaged, restored] = [attempt, join(host, 'opt/notes/data/note.txt')].map((file) =>
+    readFileSync(file, 'utf8').trim(),
+  )
+  assert.is.not(damaged, restored)
+  assert.equal(report.match(/notes:\S+ {2}".*"/g), [
+    `notes:1.0  "${restored}"`,
+    `notes:2.0  "${damaged}"`,
+    `notes:1.0  "${restored}"`,
+  ])
+  assert.is(listDockerEvents(host).at(-1), 'start notes-web-1')
 })
 
 test('colours the terminal, but not the report', ({ folder, stderr, report }) => {

@@ -31,6 +31,8 @@ export const demoClockSpeedFactor = 24
 
 export interface DemoCluster {
   readonly clock: Clock
+  /** The folder that serves as a host's root directory. */
+  folder(host: string): string
   /** Deploys the rendering to the simulated hosts, and calls `report` for each event. */
   deploy(target: LabRendering, report: (event: DeployEvent) => void): Promise<DeployOutcome>
   close(): Promise<void>
@@ -57,6 +59,7 @@ export async function startDemoCluster(
   let runs = 0
   return {
     clock: lab.clock,
+    folder: (host) => lab.folder(host),
     deploy: (target, report) => {
       provideGuestStorages(lab, rendering, target)
       provideFolders(lab, rendering, target)

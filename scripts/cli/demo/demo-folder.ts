@@ -1,10 +1,10 @@
 /** The demo's folder. It has a copy of the lab, so that the demo can edit it without touching the user's files. */
 import { spawnSync } from 'node:child_process'
 import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { createTwoFilesPatch } from 'diff'
 import type { Renderer } from '../../../renderers/renderer.ts'
-import { renderLabFolder } from '../../lib/bundle/load-lab.ts'
+import { loadValidLabOrThrow, renderLabFolder, type ValidLab } from '../../lib/bundle/load-lab.ts'
 import { failed } from '../../lib/failure.ts'
 import { quoratePackageRoot } from '../../lib/roots.ts'
 import { writeLabSite } from '../lab-site.ts'
@@ -45,6 +45,10 @@ export async function resetDemoFolder(folder: string, from = exampleLab): Promis
   return lab
 }
 
+export function loadDemoLab({ lab, folder, print }: DemoContext, renderers: readonly Renderer[]): Promise<ValidLab> {
+  return loadValidLabOrThrow(lab, folder, renderers, { note: print, colour: false, warnings: false })
+}
+
 /** Describes the copy as it is now. */
 export async function saveSite({ folder, lab }: DemoContext, renderers: readonly Renderer[]): Promise<void> {
   const { sources, definition, rendering } = await renderLabFolder(lab, folder, renderers)
@@ -70,6 +74,7 @@ export async function applyDemoEdits(lab: string, edits: readonly DemoLabEdit[])
 
 /** Creates a file in the lab, and returns its lines in diff style. */
 export async function addDemoFile(lab: string, file: string, text: string): Promise<string> {
+  await mkdir(dirname(join(lab, file)), { recursive: true })
   await writeFile(join(lab, file), text)
   return `lab/${file}\n${text.replaceAll(/^(?=.)/gm, '  + ')}`
 }

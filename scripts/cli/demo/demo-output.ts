@@ -27,6 +27,9 @@ export interface DemoOutcomes {
   /** Absent if the lab has nothing that the demo knows how to change. */
   readonly change?: DeployOutcome
   readonly again?: DeployOutcome
+  /** Only the example lab has these two. */
+  readonly application?: DeployOutcome
+  readonly update?: DeployOutcome
   readonly mistake?: DeployOutcome
   /** Whether every deployment ended as the demo expects. */
   readonly isAsExpected: boolean

@@ -21,33 +21,61 @@ import { indentDemoText, printDemoText, type DemoRun } from './demo-output.ts'
 /** Continuation lines start below the text of a failure's rows. */
 const hangingIndent = 8
 
-/** `shownGuests` get a line when they are created, and when they respond. */
+interface BriefProgressOptions {
+  /** These guests get a line when they are created, and when they respond. */
+  readonly shownGuests?: readonly string[]
+  /** A comment has already shown the size of the rollout. */
+  readonly isReviewed?: boolean
+}
+
 export async function deployWithProgress(
   run: DemoRun,
   target: LabRendering,
-  shownGuests: readonly string[] = [],
+  options: BriefProgressOptions = {},
 ): Promise<DeployOutcome> {
   if (run.verbose) return await deployVerbosely(run, target)
-  const progress = createBriefProgress(createFullProgress(run), run.paint, shownGuests)
+  const progress = createBriefProgress(createFullProgress(run), run.paint, options)
   const outcome = await run.cluster.deploy(target, (event) => printDemoText(run, progress.lines(event), hangingIndent))
   printDemoText(run, `${progress.close(outcome.failure)}${formatBriefOutcome(outcome)}`, hangingIndent)
   return outcome
 }
 
-/** Deploys a change that should be rolled back. Any other outcome is printed like that of an ordinary deployment. */
-export async function deployLockout(run: DemoRun, target: LabRendering): Promise<DeployOutcome> {
+/** Prints no progress, but one line for each host that has changed. */
+export async function deployWithSummary(run: DemoRun, target: LabRendering): Promise<DeployOutcome> {
+  if (run.verbose) return await deployVerbosely(run, target)
+  const outcome = await run.cluster.deploy(target, () => {})
+  const lines = Object.entries(outcome.hosts)
+    .filter(([, host]) => host.outcome === 'applied')
+    .map(([name, { detail }]) => `${name}: ${sanitizeForDisplay(detail)}\n`)
+  printDemoText(run, outcome.failure === null ? lines.join('') : formatBriefOutcome(outcome), hangingIndent)
+  return outcome
+}
+
+/**
+ * Deploys a change that should be rolled back, and prints the events for which `describe` has a text. Any other outcome
+ * is printed like that of an ordinary deployment.
+ */
+export async function deployWithTimeline(
+  run: DemoRun,
+  target: LabRendering,
+  describe: (event: DeployEvent, paint: Paint) => string | null,
+): Promise<DeployOutcome> {
   if (run.verbose) return await deployVerbosely(run, target)
   const { clock } = run.cluster
-  let armedAt: number | undefined
+  let startedAt: number | undefined
   const outcome = await run.cluster.deploy(target, (event) => {
-    const text = describeLockoutEvent(event, run.paint)
+    const text = describe(event, run.paint)
     if (text === null) return
-    armedAt ??= clock.now()
-    const elapsed = new Date(clock.now() - armedAt).toISOString().slice(14, 19)
+    startedAt ??= clock.now()
+    const elapsed = new Date(clock.now() - startedAt).toISOString().slice(14, 19)
     printDemoText(run, `${run.paint('dim', elapsed)}  ${text}\n`, elapsed.length + 2)
   })
   if (outcome.exit !== 3) printDemoText(run, formatBriefOutcome(outcome), hangingIndent)
   return outcome
+}
+
+export function deployLockout(run: DemoRun, target: LabRendering): Promise<DeployOutcome> {
+  return deployWithTimeline(run, target, describeLockoutEvent)
 }
 
 /** Null for an event that is left out. */
@@ -82,7 +110,7 @@ type PhaseEvent = Extract<DeployEvent, { readonly kind: 'phase' }>
 export function createBriefProgress(
   full: DeployProgressFormatter,
   paint: Paint = noPaint,
-  shownGuests: readonly string[] = [],
+  { shownGuests = [], isReviewed = false }: BriefProgressOptions = {},
 ): DeployProgressFormatter {
   const bufferedLines = new Map<number, string>()
   const confirmed = new Set<number>()
@@ -111,7 +139,7 @@ export function createBriefProgress(
         steps = event.rollout.waves.flat()
         confirmed.clear()
         bufferedLines.clear()
-        return `rollout: ${formatRolloutSizeSummary(event.rollout, event.estimate)}\n`
+        return isReviewed ? '' : `rollout: ${formatRolloutSizeSummary(event.rollout, event.estimate)}\n`
       }
       if (event.kind !== 'phase') return ''
       bufferedLines.set(event.step, `${bufferedLines.get(event.step) ?? ''}${details}`)

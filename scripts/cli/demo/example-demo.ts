@@ -1,15 +1,17 @@
-/** The demo on the example lab, which follows the README: a new container, its review and deployment, and a lockout. */
+/**
+ * The demo on the example lab, which follows the README: a new container with its review, an application, an update that
+ * fails, and a lockout.
+ */
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Renderer } from '../../../renderers/renderer.ts'
-import { loadValidLabOrThrow, type ValidLab } from '../../lib/bundle/load-lab.ts'
 import type { LabRendering } from '../../lib/bundle/rendering.ts'
 import { writeHostBundlesToFolder } from '../../lib/bundle/write-bundles.ts'
 import { loadServiceRenderers } from '../../lib/definition/load-renderers.ts'
 import { quoratePackageRoot } from '../../lib/roots.ts'
+import { addApplicationHost, deployApplication, deployBadUpdate } from './application-demo.ts'
 import { formatCommentForTerminal } from './comment-text.ts'
 import { startDemoCluster, demoClockSpeedFactor } from './demo-cluster.ts'
-import { addDemoFile, applyDemoEdits, saveSite } from './demo-folder.ts'
+import { addDemoFile, applyDemoEdits, loadDemoLab, saveSite } from './demo-folder.ts'
 import {
   demoIndent,
   indentDemoText,
@@ -39,17 +41,17 @@ const unpluggedNic = { file: 'nodes/pve2.yaml', from: 'port: eno1', to: 'port: e
 export async function runExampleDemo(context: DemoContext): Promise<DemoOutcomes> {
   const renderers = await loadServiceRenderers(quoratePackageRoot)
   await allowNewGuests(context.lab)
-  const before = await loadCopy(context, renderers)
-  context.print(`A simulated cluster. No server is contacted, and time runs ${demoClockSpeedFactor} times faster.\n\n`)
+  await addApplicationHost(context.lab)
+  const before = await loadDemoLab(context, renderers)
+  context.print(`The servers and Docker are simulated, and their time runs ${demoClockSpeedFactor} times faster.\n\n`)
   printLabDiagram(context, before.lab)
 
   printDemoHeading(context, 1, 'You open a pull request that adds a container')
   printDemoEdit(context, await addDemoFile(context.lab, wikiFile, wiki))
-  const after = await loadCopy(context, renderers)
+  const after = await loadDemoLab(context, renderers)
 
   printDemoHeading(context, 2, 'quorate comments with what the merge will do')
   await printComment(context)
-  await saveSite(context, renderers)
   await writeHostBundlesToFolder(after.rendering, join(context.folder, 'bundles'))
 
   const initial = addUncreatedGuests(before.rendering, after.rendering)
@@ -69,10 +71,6 @@ async function allowNewGuests(lab: string): Promise<void> {
   await rm(join(lab, 'requirements.yaml'))
 }
 
-function loadCopy({ lab, folder, print }: DemoContext, renderers: readonly Renderer[]): Promise<ValidLab> {
-  return loadValidLabOrThrow(lab, folder, renderers, { note: print, colour: false, warnings: false })
-}
-
 async function printComment(context: DemoContext): Promise<void> {
   const comment = await saveCommentOnNewFile(context, wikiFile)
   if (comment === null) return printDemoText(context, 'A review needs git. Install git to see the comment.\n')
@@ -90,7 +88,7 @@ async function deployChanges(run: DemoRun, before: LabRendering, after: LabRende
   // The hosts already have these files, so this deployment only adopts them.
   const first = await run.cluster.deploy(before, () => {})
   if (first.failure !== null) printDemoText(run, `${first.failure.what}\n`)
-  const change = await deployWithProgress(run, after, ['wiki'])
+  const change = await deployWithProgress(run, after, { shownGuests: ['wiki'], isReviewed: true })
   const again = await run.cluster.deploy(after, () => {})
   const isStable = again.exit === 0 && again.steps.length === 0
   printDemoText(
@@ -98,14 +96,25 @@ async function deployChanges(run: DemoRun, before: LabRendering, after: LabRende
     `${isStable ? 'A second run finds nothing to do.' : (again.failure?.what ?? 'A second run changed files.')}\n`,
   )
 
-  printDemoHeading(run, 4, 'A mistake passes every check: pve2 switches to an unplugged NIC')
-  printDemoEdit(run, await applyDemoEdits(run.lab, [unpluggedNic]))
-  const mistake = await deployLockout(run, (await loadCopy(run, run.renderers)).rendering)
+  const application = await deployApplication(run, 4)
+  await saveSite(run, run.renderers)
+  const outcomes = { first, change, again, application }
+  if (application.exit !== 0) {
+    printDemoText(run, unexpected)
+    return { ...outcomes, isAsExpected: false }
+  }
+  const update = await deployBadUpdate(run, 5)
 
-  const isAsExpected =
-    first.exit === 0 && first.steps.length === 0 && change.exit === 0 && isStable && mistake.exit === 3
-  printDemoText(run, isAsExpected ? conclusion : 'The demo did not run as expected. See the first error above.\n')
-  return { first, change, again, mistake, isAsExpected }
+  printDemoHeading(run, 6, 'A mistake passes every check: pve2 switches to an unplugged NIC')
+  printDemoEdit(run, await applyDemoEdits(run.lab, [unpluggedNic]))
+  const mistake = await deployLockout(run, (await loadDemoLab(run, run.renderers)).rendering)
+
+  const hasDeployed = first.exit === 0 && first.steps.length === 0 && change.exit === 0 && isStable
+  const hasRolledBack = update.outcome.exit === 3 && update.isRestored && mistake.exit === 3
+  const isAsExpected = hasDeployed && hasRolledBack
+  printDemoText(run, isAsExpected ? conclusion : unexpected)
+  return { ...outcomes, update: update.outcome, mistake, isAsExpected }
 }
 
+const unexpected = 'The demo did not run as expected. See the first error above.\n'
 const conclusion = 'pve1 and pve3 kept quorum.\nWithout the timer, pve2 would have stayed unreachable.\n'

@@ -1,6 +1,6 @@
 # The daemon's state, in run/sim/docker:
 #   objects  a log of changes to the nodes container, image, volume and network. A line is a node and its value, or "-" and a node that was removed.
-#   traits   lines "IMAGE TRAIT [TEXT]", which tests write. See ImageTrait in test/deployment/simulated-docker.ts.
+#   traits   lines "IMAGE TRAIT [TEXT]", which tests and the demo write. See ImageTrait in scripts/lib/simulator/operate-host.ts.
 
 function load_store(   line, words) {
   Objects = Root "/run/sim/docker/objects"
