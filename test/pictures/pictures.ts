@@ -81,8 +81,8 @@ async function planHtml(): Promise<string> {
 /** The last part of the demo, in which a change cuts a host off and is rolled back. */
 async function rolloutHtml(folder: string): Promise<string> {
   const parts = (await captureOutput('demo', '--folder', join(folder, 'demo'))).split('\n\n')
-  const part = parts.find((text) => stripVTControlCharacters(text).startsWith('4  '))
-  if (part === undefined) throw new Error('the demo has no part 4')
+  const part = parts.find((text) => stripVTControlCharacters(text).startsWith('6  '))
+  if (part === undefined) throw new Error('the demo has no part 6')
   return terminalPage('quorate demo', `…\n${part}`, demoColumns)
 }
 
@@ -111,13 +111,7 @@ try {
   await draw(browser, 'comment.png', commentHtml())
   await draw(browser, 'readme-comment.png', commentPage(await reviewReadmeExample(folder)), readmeWidth, 2)
   await draw(browser, 'plan.png', await planHtml())
-  await captureOutput(
-    'site',
-    '--lab',
-    join(quoratePackageRoot, 'docs/examples/benchmark'),
-    '--out',
-    join(folder, 'site'),
-  )
+  await captureOutput('site', '--lab', join(quoratePackageRoot, 'lab'), '--out', join(folder, 'site'))
   const page = await browser.newPage({ viewport: { width: 1280, height: 720 }, colorScheme: 'light' })
   await page.goto(pathToFileURL(join(folder, 'site', 'index.html')).href)
   await save('site.png', async (path) => await page.screenshot({ path }))
