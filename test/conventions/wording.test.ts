@@ -17,6 +17,7 @@ const foreignMessages = [
   'renderers/shared/yaml/parse-foreign-yaml.ts',
   'scripts/cli/command-hints.ts',
   'scripts/lib/bundle/revisions/git.ts',
+  'scripts/lib/definition/load-renderers.ts',
   'scripts/lib/review/github/github-api.ts',
   'scripts/lib/ssh/connection.ts',
   'scripts/lib/ssh/ssh-library.ts',

@@ -96,9 +96,9 @@ function readFailedAttempt(root: string, { applicationData }: DeployOutcome): st
 }
 
 function printStates(run: DemoRun, states: Readonly<Record<string, ApplicationState>>): void {
-  const rows = Object.entries(states).map(
-    ([title, { image, note }]) =>
-      `  ${title.padEnd(20)}${image || 'no container'}  ${note === null ? 'no file' : JSON.stringify(note.trim())}\n`,
-  )
+  const rows = Object.entries(states).map(([title, { image, note }]) => {
+    const content = note === null ? 'no file' : `"${sanitizeForDisplay(note.trim())}"`
+    return `  ${title.padEnd(20)}${image || 'no container'}  ${content}\n`
+  })
   printDemoText(run, `A user's note in data/note.txt, read from ${host}:\n${rows.join('')}`)
 }
