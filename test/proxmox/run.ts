@@ -14,6 +14,8 @@ import {
   raiseInotifyLimit,
 } from '../../scripts/lib/rehearsal/machines/sandbox.ts'
 import { inspectNodeImage } from '../../scripts/lib/rehearsal/node-image/image.ts'
+import { lastRelease } from '../release/intended-differences.ts'
+import { ensurePackagesOfCommit } from '../release/versions.ts'
 import { failSuite, launchDirectly, runSuite } from '../runner/run-suite.ts'
 import { ensureContainerTemplate } from '../tools/container-template.ts'
 import { ensureDebianArchive } from '../tools/debian-archive.ts'
@@ -21,6 +23,17 @@ import { extraPackages, guestPackages } from './harness/extra-packages.ts'
 import { settingsVariable, type TestBedSettings } from './harness/settings.ts'
 
 const nodePackages = ['chrony', 'conntrack', 'corosync', 'ifupdown2', 'nftables', 'python3', 'rsync']
+
+/** The release that a file checks out. Its packages are installed beforehand, because the file has no network. */
+const releaseByFile = new Map([
+  ['earlier-release.test.ts', '23013cf3'],
+  ['guest-disks.test.ts', '1726e8c3'],
+  ['last-release.test.ts', lastRelease],
+  ['merge-loop.test.ts', '1726e8c3'],
+  ['release-054aba69.test.ts', '054aba69'],
+  ['release-1726e8c3.test.ts', '1726e8c3'],
+  ['upgrade-steps.test.ts', 'cebd34c1'],
+])
 
 /** Debian's ifupdown2 3.0.0 accepts files that the one in Proxmox VE 9 warns about. */
 function checkIfupdownVersion(root: string): void {
@@ -62,6 +75,8 @@ await runSuite(suite, suite === 'benchmarks' ? others : process.argv.slice(2), a
     throw error
   })
   const prepared = await preparing
+  const release = releaseByFile.get(file ?? '')
+  if (release !== undefined) ensurePackagesOfCommit(release)
   const enclosure = await createRehearsalSandbox(import.meta.dirname)
   const settings: TestBedSettings = {
     ...prepared,

@@ -1,6 +1,16 @@
 /** Checks out another commit, and loads code from a checkout without knowing its layout. */
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { hash } from 'node:crypto'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { Plugin } from 'esbuild'
@@ -9,24 +19,47 @@ import type { runCli } from '../../scripts/quorate.ts'
 import { findExportingFile, repositoryRoot } from '../conventions/source-tree.ts'
 import type { importBundled } from '../tools/bundle.js'
 
+const readCommitFile = (commit: string, path: string) =>
+  execFileSync('git', ['-C', repositoryRoot, 'show', `${commit}:${path}`], { encoding: 'utf8' })
+
 /** Extracts a commit of this repository into an empty folder, and gives it its packages. */
 export function checkOutCommit(commit: string, folder: string): void {
   const extract = 'git -C "$1" -c tar.umask=022 archive "$2" | tar -x -C "$3"'
   execFileSync('bash', ['-o', 'pipefail', '-c', extract, 'bash', repositoryRoot, commit, folder])
-  const installed = readDependencies(repositoryRoot)
-  if (Object.entries(readDependencies(folder)).some(([name, version]) => installed[name] !== version)) {
-    execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: folder })
-    return
-  }
+
+  const packages = ensurePackagesOfCommit(commit)
   mkdirSync(join(folder, 'node_modules'))
-  for (const name of readdirSync(join(repositoryRoot, 'node_modules')).filter((each) => each !== '.cache')) {
-    const target = name === 'quorate' ? folder : join(repositoryRoot, 'node_modules', name)
-    symlinkSync(target, join(folder, 'node_modules', name))
-  }
+  for (const name of readdirSync(packages).filter((each) => each !== '.cache'))
+    symlinkSync(name === 'quorate' ? folder : join(packages, name), join(folder, 'node_modules', name))
 }
 
-function readDependencies(root: string): Readonly<Record<string, string>> {
-  const { dependencies, devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
+/**
+ * Returns a node_modules folder with the commit's packages. The first call may need the npm registry, so it must come
+ * before a test enters a network namespace.
+ */
+export function ensurePackagesOfCommit(commit: string): string {
+  const manifest = readCommitFile(commit, 'package.json')
+  const installed = listDependencies(readFileSync(join(repositoryRoot, 'package.json'), 'utf8'))
+  if (Object.entries(listDependencies(manifest)).every(([name, version]) => installed[name] === version))
+    return join(repositoryRoot, 'node_modules')
+
+  const lock = readCommitFile(commit, 'package-lock.json')
+  const cached = join(repositoryRoot, 'node_modules/.cache/commits', hash('sha256', lock).slice(0, 16))
+  if (!existsSync(cached)) {
+    const unfinished = `${cached}.${process.pid}`
+    mkdirSync(unfinished, { recursive: true })
+    writeFileSync(join(unfinished, 'package.json'), manifest)
+    writeFileSync(join(unfinished, 'package-lock.json'), lock)
+    execFileSync('npm', ['ci', '--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: unfinished })
+    // Another test file may have been faster.
+    if (existsSync(cached)) rmSync(unfinished, { recursive: true })
+    else renameSync(unfinished, cached)
+  }
+  return join(cached, 'node_modules')
+}
+
+function listDependencies(manifest: string): Readonly<Record<string, string>> {
+  const { dependencies, devDependencies } = JSON.parse(manifest)
   return { ...dependencies, ...devDependencies }
 }
 
