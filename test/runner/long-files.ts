@@ -70,6 +70,7 @@ export const longFiles: readonly string[] = [
   'rehearsal/machines/applications-updates',
   'rehearsal/machines/forwards',
   'rehearsal/machines/published-ports',
+  'rehearsal/machines/upgrade-steps',
   'rehearsal/machines/k3s-install',
   'rehearsal/machines/link-cut',
   'rehearsal/machines/ceph',
