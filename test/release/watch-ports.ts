@@ -18,7 +18,7 @@ export async function isOpen(socket: string): Promise<boolean> {
 }
 
 /** Connects to the sockets every second while `run` runs, and returns those that failed at least once. */
-export async function listInterrupted(sockets: readonly string[], run: () => Promise<void>): Promise<string[]> {
+export async function listInterrupted(sockets: readonly string[], run: () => Promise<unknown>): Promise<string[]> {
   const interrupted = new Set<string>()
   const finished = new AbortController()
   const watch = async (socket: string) => {
