@@ -70,7 +70,7 @@ async function assertApplicationAnswers(): Promise<void> {
 /** Deploys, and checks that nothing was interrupted and that a second run has nothing to do. */
 async function deployWithoutInterruption(): Promise<void> {
   const before = await readProcesses()
-  assert.equal(await listInterrupted([published], async () => void (await quorate('deploy --apply'))), [])
+  assert.equal(await listInterrupted([published], () => quorate('deploy --apply')), [])
   assert.match(await quorate('deploy --apply'), 'nothing to do')
   assert.is(await readProcesses(), before)
   await assertApplicationAnswers()
@@ -127,6 +127,8 @@ reportStage('with that flow the port stays open, also after a reboot, and other 
 await workstation.commit('Keep the port open', {
   'services/firewall.yaml': `${firewall}${/flows: \{.*?\} \}/.exec(refusal)?.[0]}\n`,
 })
+await quorate('deploy')
+await quorate('drift')
 await deployWithoutInterruption()
 assert.not(await isNewPortOpen())
 await reboot()
