@@ -76,7 +76,9 @@ test('the deployed ref is set once all hosts are at a commit and follows the nex
   assert.is(lab.deployed(), second)
 })
 
-test('a clone without the ref is told to fetch it only if the hosts have a commit', async ({ lab }) => {
+test('the advice to fetch the ref appears only if the hosts have a commit and the clone lacks the ref', async ({
+  lab,
+}) => {
   await lab.commit(older)
   assert.not.match((await lab.deploy({ apply: false })).note, 'refs/quorate/')
   const { printed, terminal } = recordingTerminal()
