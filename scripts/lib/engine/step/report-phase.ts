@@ -33,8 +33,13 @@ export function formatGroupNames(specs: readonly HealthCheckSpec[]): string {
   return specs.map(({ group }) => group.id).join(', ')
 }
 
-export function describeGateHealth({ step }: StepJob, down: readonly string[]): string {
-  const health = describeHealth([...step.missing, ...down])
+export function describeGateHealth({ step, gateHealthChecks, lost }: StepJob, down: readonly string[]): string {
+  // Such a group only needs its hosts to answer, and a host belongs to it even if it gets no files.
+  const unprobed = gateHealthChecks
+    .filter(({ group }) => group.minimum === 0 && group.members.every(({ up }) => up.length === 0))
+    .flatMap(({ group }) => group.members)
+  const healthy = new Set(unprobed.filter(({ host }) => !lost.has(host)).map(({ id }) => id))
+  const health = describeHealth([...step.missing.filter((id) => !healthy.has(id)), ...down])
   return step.beside === undefined ? health : `${health}, in a batch with ${step.beside.join(', ')}`
 }
 
