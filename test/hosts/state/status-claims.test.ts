@@ -195,7 +195,7 @@ test('a storage that is not listed matters only if it could change the answer', 
 
 test('the table says why the verdict does not count a backup', async () => {
   const describe = async (volume: object) => (await queryStatus({ content: { safe: [volume] } })).text
-  const verdict = '\nrebuild: data could be lost with the nodes\n  ! no recent backup: wiki;'
+  const verdict = '\nrebuild: data could be lost with the nodes\n  ! no recent backup: wiki; wait for the next backup,'
   assert.match(await describe(backup('safe', 37)), `backed up 37 h ago${verdict}`)
   assert.match(
     await describe(backup('safe', 3, { verification: { state: 'failed' } })),

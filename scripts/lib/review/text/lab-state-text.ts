@@ -304,8 +304,10 @@ function formatRebuildReadiness(
   const lacking = readiness.withoutRecentBackup.filter((name) => !lacksKey(name))
   const withoutBackup = lacking.filter((name) => !isOff(name))
   const optedOut = lacking.filter(isOff)
+  const jobHelp =
+    'wait for the next backup, or check the job in the web interface; if there is no job, set "backups" in services/proxmox.yaml'
   const problems = [
-    ...line(withoutBackup, 'no recent backup', 'set "backup", or check the job in the web interface'),
+    ...line(withoutBackup, 'no recent backup', jobHelp),
     ...missingKeys.flatMap((key) => line(key.guests, `the newest backup needs ${describeKey(key)}`, keyHelp(key))),
     ...line(readiness.backedUpOnlyInLab, 'backups only inside the lab', 'keep a copy elsewhere'),
     ...line(readiness.keysOnlyOnNodes, 'backup key not enabled in the lab or not in the repository', installHelp),
