@@ -29,6 +29,7 @@ import {
 } from './host-changes.ts'
 import { matchEffectsToUndoneSteps } from './undo-effects.ts'
 import { handOverProjects } from './handover.ts'
+import { addInterruptionsOfSharedUnits } from './shared-units.ts'
 import { addRenewalEffect } from './lease-renewals.ts'
 
 export interface DraftStep {
@@ -116,6 +117,7 @@ function buildDraft(context: ServiceContext, changes: readonly FileChange[]): Dr
   const renewal = options.leaseRenewals?.find(({ change }) => change.part === part)
   const all = splitFileChangesByHost(model, changes, options.last, effectOverrides(transition, lockstep))
     .map((change) => matchEffectsToUndoneSteps(change, undoneByPart.get(part) ?? []))
+    .map((change) => addInterruptionsOfSharedUnits(model, part, change))
     .map((change) => handOverProjects(model, change, options.undoneSteps !== undefined))
     .map((change) => addRenewalEffect(change, renewal))
     .map((change) => applyGuestRestartPolicy(change, model.after.rendering, options))
