@@ -136,6 +136,8 @@ test('a group or pool that stays for other members keeps a manual comment, and l
     ['group:ops:anna@pve:Mine:\n', 'group:ops:anna@pve::\n', ''],
     ['pool:shop:Mine:110:nas:\n', 'pool:shop::110::\n', 'pool:shop:Mine::nas:\n'],
     ['pool:shop:Ours:110,200::\n', 'pool:shop:Ours:110::\n', 'pool:shop::200::\n'],
+    ['pool:shop:Ours:110::vnet/lan/a:\n', 'pool:shop:Ours:110::\n', 'pool:shop::::vnet/lan/a:\n'],
+    ['pool:shop:Ours:110:::\n', 'pool:shop:Ours:110::\n', ''],
     ['pool:shop:Mine:110::\npool:shop::200::\n', 'pool:shop::110::\n', 'pool:shop:Mine:::\npool:shop::200::\n'],
     ['pool:shop::110::\npool:shop:Mine:200::\n', 'pool:shop::110::\n', 'pool:shop:Mine:200::\n'],
     ['pool:shop:Ours:110::\npool:shop::200::\n', 'pool:shop:Ours:110::\n', 'pool:shop::200::\n'],

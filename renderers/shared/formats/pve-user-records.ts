@@ -18,10 +18,16 @@ export const pveUserRecords: Extract<EntryOwnership, { by: 'records' }> = {
   },
 }
 
+/**
+ * A pool's guests, storages and VNets. Only recent versions of Proxmox VE 9 have VNets there, and no lab manages them,
+ * so manifests do not name that list.
+ */
+export const poolMemberFields: readonly number[] = [3, 4, 5]
+
 /** The lists that a later line adds to. Unlike `lists` above, this has a role's privileges, which are not entries. */
 const cumulativeFields: ReadonlyMap<string, readonly number[]> = new Map([
   ['group', [2]],
-  ['pool', [3, 4]],
+  ['pool', poolMemberFields],
   ['role', [2]],
 ])
 

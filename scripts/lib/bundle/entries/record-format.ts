@@ -5,11 +5,12 @@
  * (pve-access-control, AccessControl.pm parse_user_config).
  */
 import type { RecordLayout } from '../../../../renderers/renderer.ts'
-import { unique, getOwn } from '../../../../renderers/shared/collections.ts'
+import { unique, getOwn, mapValues } from '../../../../renderers/shared/collections.ts'
 import {
   splitUserCfgLine,
   isCumulativeUserRecord,
   combineUserRecords,
+  poolMemberFields,
 } from '../../../../renderers/shared/formats/pve-user-records.ts'
 import { splitPveListValue } from '../../../../renderers/shared/formats/parse-pve-sections.ts'
 import { scalarLayout, splitLinesKeepEnds, type SharedEntry, type EntryFormat } from './format.ts'
@@ -27,8 +28,11 @@ const defaults: ReadonlyMap<string, string> = new Map([
   ['token.3', '1'],
 ])
 
-/** `kinds` is in the order that the file requires: a record comes before the records that refer to it. */
-export function createPveUserCfgFormat(kinds: Kinds): EntryFormat {
+/** `layouts` is in the order that the file requires: a record comes before the records that refer to it. */
+export function createPveUserCfgFormat(layouts: Kinds): EntryFormat {
+  const kinds = mapValues(layouts, (layout, kind) =>
+    kind === 'pool' ? { ...layout, lists: poolMemberFields } : layout,
+  )
   const order = Object.keys(kinds)
   const rank = (name: string) => order.indexOf(name.split(' ')[0] ?? '')
   return {
