@@ -34,9 +34,10 @@ export interface ContractRow {
   readonly file?: string
   /**
    * Default: 0. A Perl program that dies exits with the last errno or with 255, so the exact nonzero value is
-   * meaningless.
+   * meaningless. "any" is for a call whose exit code differs between versions, so that quorate must not rely on it. Its
+   * test doubles exit with 0, which is the harder case.
    */
-  readonly exit?: number | 'nonzero'
+  readonly exit?: number | 'nonzero' | 'any'
   readonly stdout?: RegExp
   readonly stderr?: RegExp
   /** Standard output is a JSON object with these fields, or a list that contains one. */

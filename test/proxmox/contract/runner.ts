@@ -57,8 +57,9 @@ async function checkRow(target: ContractTarget, row: ContractRow): Promise<strin
   const given = row.given === undefined ? null : await run(target, on, `set -e\n${row.given}`)
   if (given !== null && given.exit !== 0) return `the set-up "${row.given}" failed: ${describeResult(given)}`
   const result = await run(target, on, `umask ${umask}\n${row.call}`)
+  const hasExit = exit === 'any' || (exit === 'nonzero' ? result.exit !== 0 : result.exit === exit)
   const expected = [
-    (exit === 'nonzero' ? result.exit === 0 : result.exit !== exit) && `exit ${exit}`,
+    !hasExit && `exit ${exit}`,
     row.stdout?.test(result.stdout) === false && `stdout ${row.stdout}`,
     row.stderr?.test(result.stderr) === false && `stderr ${row.stderr}`,
     row.json !== undefined && !hasObject(result.stdout, row.json) && `fields ${Object.keys(row.json).join(', ')}`,

@@ -210,11 +210,11 @@ export const backups: ContractSection = {
       doubles: ['simulated'],
     },
     {
-      title: 'a failed qm create --archive leaves a configuration without disks or tags',
+      title: 'a failed qm create --archive leaves at most a configuration without disks or tags',
       given: 'break_backup 311',
       call: 'qm create 315 --archive "$(backup_of 311)" --storage disks --unique 1 --tags restored',
       exit: 'nonzero',
-      effect: ['conf 315', /^(?:lock: create\n|memory: 128\n)*\n*$/],
+      effect: ['conf 315', /^(?:absent\n|(?:lock: create\n|memory: 128\n)*\n*)$/],
       doubles: ['simulated'],
     },
   ],

@@ -14,7 +14,7 @@ export const containerCreation: ContractSection = {
         --ssh-public-keys "$keys" --memory 256 --cores 1 --onboot 0 --startup order=2 --tags 'a;b'`,
       effect: [
         'conf 101',
-        /^hostname: wiki\nmemory: 256\nmp0: disks:\S*vm-101-disk-1\S*,mp=\/srv,backup=1,size=1G\nnet0: name=eth0,bridge=vmbr0,gw=192.0.2.1,hwaddr=[\dA-F:]{17},ip=192.0.2.101\/24,mtu=1400,type=veth\nonboot: 0\n(?:ostype: debian\n)?rootfs: disks:\S*vm-101-disk-0\S*,size=1G\nstartup: order=2\nswap: 0\ntags: a;b\nunprivileged: 1\n$/m,
+        /^hostname: wiki\nmemory: 256\n(?:meta: .*\n)?mp0: disks:\S*vm-101-disk-1\S*,mp=\/srv,backup=1,size=1G\nnet0: name=eth0,bridge=vmbr0,gw=192.0.2.1,hwaddr=[\dA-F:]{17},ip=192.0.2.101\/24,mtu=1400,type=veth\nonboot: 0\n(?:ostype: debian\n)?rootfs: disks:\S*vm-101-disk-0\S*,size=1G\nstartup: order=2\nswap: 0\ntags: a;b\nunprivileged: 1\n$/m,
       ],
       doubles: shippedDoubles,
     },
@@ -269,9 +269,10 @@ export const containerChanges: ContractSection = {
       doubles: shippedDoubles,
     },
     {
-      title: 'pct resize exits 0 if its task fails',
+      title: 'pct resize reports a failed task on stderr, and only recent versions also in the exit code',
       given: 'break_resize',
       call: 'pct resize 120 mp0 9000000000G',
+      exit: 'any',
       stderr: /qemu-img/,
       effect: ['repair_resize; conf 120', /^mp0: .*,size=2G$/m],
       doubles: shippedDoubles,

@@ -14,7 +14,7 @@ export const destruction: ContractSection = {
       title: 'pvesh set adds a guest to a pool',
       given: String.raw`printf 'user:eva@pve:1:0::::::\ngroup:crew:::\npool:toys::::\n' | append "$pve/user.cfg"`,
       call: 'pvesh set /pools --poolid toys --vms 801',
-      effect: [users, /^pool:toys::801::$/m],
+      effect: [users, /^pool:toys::801:::?$/m],
       doubles: ['simulated'],
     },
     {

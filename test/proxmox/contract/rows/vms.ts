@@ -38,8 +38,9 @@ export const vmCreation: ContractSection = {
       doubles: shippedDoubles,
     },
     {
-      title: 'qm disk resize exits 0 if its task fails',
+      title: 'qm disk resize reports a failed task on stderr, and only recent versions also in the exit code',
       call: 'qm disk resize 201 scsi0 4G',
+      exit: 'any',
       stderr: /shrinking disks is not supported/,
       effect: ['conf 201', /^scsi0: .*,size=8G$/m],
       doubles: shippedDoubles,
