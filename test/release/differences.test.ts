@@ -3,7 +3,13 @@ import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { runCli } from '../../scripts/quorate.ts'
 import { findExportingFile, repositoryRoot } from '../conventions/source-tree.ts'
-import { compareObservations, formatDifferences, sortOutIntended } from './differences.ts'
+import {
+  compareObservations,
+  formatDifferences,
+  hasLine,
+  sortOutIntended,
+  type IntendedDifference,
+} from './differences.ts'
 import { intendedDifferences } from './intended-differences.ts'
 import { harnessExports } from './with-hosts.ts'
 import { observeHelp, observeLab } from './without-hosts.ts'
@@ -31,6 +37,22 @@ test('a change in nothing but spacing or the final line break is a difference', 
   assert.is(compareObservations('lab', { file: 'a\n' }, { file: 'a' }).length, 1)
 })
 
+test('a changed effect of a plan is one line, however it is wrapped and wherever it moves', () => {
+  const compare = (label: string, old: string, now: string) =>
+    compareObservations('lab', { [label]: old }, { [label]: now }).flatMap(({ lines }) => lines)
+  const old = 'Adds a. Adds b.\n  - a is new.\n  - b is new.\n\nrollout 1\n'
+  const now = 'Adds b. Adds\n  a.\n  ! b is\n    open.\n  - a is new.\n\nrollout 1\n'
+  assert.equal(compare('plan: stdout', old, now).toSorted(), ['+  ! b is open.', '-  - b is new.'])
+
+  const toJson = (...effects: object[]) => `${JSON.stringify({ effects, format: 1 })}\n`
+  const [a, b] = [{ kind: 'a' }, { kind: 'b', severity: 'info' }]
+  assert.equal(compare('plan --json: stdout', toJson(a, b), toJson({ ...b, severity: 'notice' }, a)), [
+    '-effect b: {"severity":"info"}',
+    '+effect b: {"severity":"notice"}',
+  ])
+  assert.not.equal(compare('plan --json: stdout', toJson(a, b), toJson(b, a)), [])
+})
+
 test('an intended difference hides only its own lines, and only in its own places', () => {
   const entry = { reason: 'reworded', where: /^help/, lines: /^(-old|\+new)$/ }
   const { used, unexplained } = sortOutIntended(
@@ -47,10 +69,27 @@ test('an intended difference hides only its own lines, and only in its own place
   ])
 })
 
+test('a consequence is intended only in an output that has its cause', () => {
+  const entry = { reason: 'counted', where: /check/, beside: /^\+new warning$/, lines: /^\+(new warning|2 warnings)$/ }
+  const alone = { where: 'b: check', lines: ['+2 warnings'] }
+  const explained = ['+2 warnings', '+new warning'].map((line) => ({ where: 'a: check', lines: [line] }))
+  assert.equal(sortOutIntended([...explained, alone], [entry]).unexplained, [alone])
+})
+
 test('no intended difference accepts lines that it does not name', () => {
-  const texts = ['zebra', '  zebra crossing 42', '    "zebra": "crossing",', '# zebra']
-  const acceptsAnyLine = (lines: RegExp) => texts.some((text) => lines.test(`+${text}`) || lines.test(`-${text}`))
-  for (const lines of [/^/, /^\+/, /^-.*$/, /^[-+] +"\w+": /]) assert.ok(acceptsAnyLine(lines), String(lines))
+  const texts = [
+    'zebra',
+    '  zebra crossing 42',
+    '    "zebra": "crossing",',
+    '# zebra',
+    'headline: Zebra.',
+    '  - Zebra.',
+    'effect zebra: {}',
+  ]
+  const acceptsAnyLine = (lines: IntendedDifference['lines']) =>
+    texts.some((text) => hasLine({ lines }, `+${text}`) || hasLine({ lines }, `-${text}`))
+  for (const lines of [/^/, /^\+/, /^-.*$/, /^[-+] +"\w+": /, [/^-old$/, /^\+/]])
+    assert.ok(acceptsAnyLine(lines), String(lines))
   for (const { reason, lines } of Object.values(intendedDifferences).flat()) assert.not(acceptsAnyLine(lines), reason)
 })
 

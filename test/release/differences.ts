@@ -1,5 +1,6 @@
 /** Compares what two versions did, and prints each kind of difference once. */
 import { structuredPatch } from 'diff'
+import { putEffectsOnLines } from './plan-lines.ts'
 
 /** What a version printed, sent or wrote in one case, by a label such as "plan --json: stdout". */
 export type Observations = Record<string, string>
@@ -15,8 +16,10 @@ export interface IntendedDifference {
   readonly reason: string
   /** Matches the heading that is printed above a difference. */
   readonly where: RegExp
-  /** Matches every changed line, including its "-" or "+". */
-  readonly lines: RegExp
+  /** If it is set, the entry applies only to an output in which it matches a changed line: the cause of the others. */
+  readonly beside?: RegExp
+  /** Matches every changed line, including its "-" or "+". Of a list, one pattern must match. */
+  readonly lines: RegExp | readonly RegExp[]
 }
 
 export function compareObservations(name: string, old: Observations, now: Observations): readonly Difference[] {
@@ -25,8 +28,9 @@ export function compareObservations(name: string, old: Observations, now: Observ
     if (old[label] === now[label]) continue
     const where = `${name}: ${label}`
     const [before, after] = [old[label] ?? '(absent)\n', now[label] ?? '(absent)\n']
-    // Indenting hides a change in the JSON's own spacing, so that is looked for second.
-    const hunks = listHunks(indentJson(before), indentJson(after))
+    // Reformatting hides a change in the spacing, or in the order of effects, so that is looked for second.
+    const reformat = (text: string) => indentJson(putEffectsOnLines(label, text))
+    const hunks = listHunks(reformat(before), reformat(after))
     for (const lines of hunks.length > 0 ? hunks : listHunks(before, after)) differences.push({ where, lines })
   }
   return differences
@@ -53,13 +57,20 @@ function indentJson(text: string): string {
 export function sortOutIntended(differences: readonly Difference[], intended: readonly IntendedDifference[]) {
   const used = new Map<IntendedDifference, number>()
   const unexplained: Difference[] = []
+  const outputs = Map.groupBy(differences, ({ where }) => where)
   for (const { where, lines } of differences) {
-    const entries = lines.map((line) => intended.find((entry) => entry.where.test(where) && entry.lines.test(line)))
+    const isChanged = (cause: RegExp) => outputs.get(where)!.some((hunk) => hunk.lines.some((line) => cause.test(line)))
+    const candidates = intended.filter((entry) => entry.where.test(where) && (!entry.beside || isChanged(entry.beside)))
+    const entries = lines.map((line) => candidates.find((entry) => hasLine(entry, line)))
     for (const entry of new Set(entries)) if (entry !== undefined) used.set(entry, (used.get(entry) ?? 0) + 1)
     const rest = lines.filter((_line, index) => entries[index] === undefined)
     if (rest.length > 0) unexplained.push({ where, lines: rest })
   }
   return { used, unexplained }
+}
+
+export function hasLine({ lines }: Pick<IntendedDifference, 'lines'>, line: string): boolean {
+  return [lines].flat().some((pattern) => pattern.test(line))
 }
 
 /** One reworded message differs in hundreds of cases, so equal changes are printed once, the most frequent first. */

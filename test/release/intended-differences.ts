@@ -1,19 +1,27 @@
 /**
- * The intended differences from an earlier commit, each with its reason. `where` must match the heading above a
- * difference, and `lines` each changed line. An entry must name its lines, because a wider pattern also hides faults:
+ * What is left out of the comparison with the last release, and the intended differences in the rest. Those are listed
+ * by subject in intended/, each with its reason. `where` must match the heading above a difference, and `lines` each
+ * changed line. An entry must name its lines, because a wider pattern also hides faults:
  *
  *   { reason: 'The help names the unit.', where: /^help: deploy --help/, lines: /^[-+] +--timeout/ }
  */
 import type { IntendedDifference } from './differences.ts'
+import { accessDifferences } from './intended/access.ts'
+import { fileDifferences } from './intended/files.ts'
+import { findingDifferences } from './intended/findings.ts'
+import { helpDifferences } from './intended/help.ts'
+import { historyDifferences } from './intended/histories.ts'
+import { planDifferences } from './intended/plans.ts'
 
-/** After a release, set this to its commit and empty the lists. */
+/** After a release, set this to its commit, and empty the lists here and in intended/. */
 export const lastRelease = 'cebd34c1'
 
 /** The release would refuse a whole lab for one of these keys, so they are removed from the labs of test/settings. */
 export const newLabKeys: readonly RegExp[] = [
   /,\s*"watch": \{\s*"importedGuests": \[[\d\s]*\]\s*\}/g,
   /,\s*\{\s*"key": "ssh-[^{}]*\}/g,
-  /(?<="base": "dc=[^"]*"),\s*"verify": \w+/g,
+  /,\n "verify": \w+/g,
+  /,\s*\{[^{}]*"path": "\/var\/(?:other-)?pages"[^{}]*\}/g,
 ]
 
 /** These files of test/settings exist only for such keys, so they are removed too. */
@@ -22,12 +30,58 @@ export const newLabFiles: readonly string[] = []
 /** These services render other files for every lab now, so they are left out of all labs. Their own tests cover them. */
 export const rewrittenFiles: readonly string[] = ['services/firewall.yaml']
 
+/** Takes the names of rules by the table in test/renderers/mistakes. The patterns match no fix. */
+function listMistakeCases(rules: Readonly<Record<string, string>>): readonly RegExp[] {
+  return Object.entries(rules).map(
+    ([table, names]) => new RegExp(`^mistakes/${table}/(?:${names.replaceAll(' ', '|')})(?:-\\d+)?$`),
+  )
+}
+
 /** The cases that exist to show a rule or a key that the release lacks. Their own tests have the expected output. */
 export const newCases: readonly RegExp[] = [
+  // The service "apps" is new.
+  /^(?:labs\/test\/labs\/apps$|mistakes\/apps\/|settings\/apps\.)/,
+  // These warnings have become errors that a lab can accept. The labs with their fixes are still compared.
+  ...listMistakeCases({
+    acme: 'dns-api-unencrypted name-not-public',
+    certainty:
+      'command-without-shell device-shared guest-without-gateway key-without-value notify-plain-token password-in-clear secret-in-url storage-twice value-retyped',
+    corosync: 'ping-timeout-too-long',
+    custom:
+      'command-needs-removed-file command-not-template command-without-shell file-not-read merge-conflict script-not-executable secret-in-file template-without-extension unknown-interruption',
+    definition: 'loopback-interface',
+    dnsmasq: 'upstream-is-self',
+    etcd: 'port-in-use',
+    haproxy: 'port-in-use',
+    interfaces: 'mtu-too-large port-taken unknown-host vlan-port',
+    k3s: 'k3s-agents-have-server-token',
+    keepalived: 'virtual-address-unserved',
+    notify: 'secret-in-url',
+    prometheus: 'alert-without-source secret-in-url',
+    proxmox: 'realm-needs-ldaps storage-twice token-permission-ignored',
+    'proxmox-guests':
+      'backup-into-itself backup-storage-not-on-node ha-with-two-node option-rejected storage-cycle value-retyped',
+    tinc: 'port-in-use',
+    zerotier: 'zerotier-tun-mode',
+  }),
+  /^mistakes\/certainty\/(?:name-not-public|unexpected-file|windows-line-endings)$/,
+  /^errors\/(?:access-file-not-loaded|acme-mistakes|keys-without-value|retyped-values|unexpected-file)$/,
+  // These rules are new. Two of the fixes accept them.
+  ...listMistakeCases({ 'guest-conflicts': 'os-mismatch settings-conflict', k3s: 'k3s-pods-in-other-network' }),
+  /^mistakes\/guest-conflicts\/(?:os-mismatch-9|settings-conflict-40)\/fix-1$/,
+  /^errors\/(?:file-syntax|service-exposed)$/,
+  // Their labs mix real addresses with addresses for documentation, which is a new error too.
+  /^mistakes\/(?:certainty\/password-in-clear|wireguard\/private-endpoint-2)\/fix-1$/,
+  /^mistakes\/wireguard\/nodes-apart(?:\/fix-1)?$/,
+  // An SSH key can be a map, and "cloudInit" can be text.
+  /^mistakes\/sshd\/(?:broken-key-3|key-outside-service(?:\/fix-1)?|unknown-host-2)$/,
+  /^mistakes\/proxmox-guests\/cloud-init-syntax$/,
+  // The plan says that the deployment will be refused, in place of the effects.
+  /^settings\/(?:lab\.name changed|nodes\.id taken out), as a change$/,
+  // A changed "onChange" gets a step. The release had none to compare it with.
+  /^settings\/custom\.NAME\.onChange.*, as a change$/,
   // "survives" overrules "watch: false".
   /^mistakes\/proxmox-guests\/no-effect-2$/,
-  // Their labs mix real addresses with documentation names.
-  /^mistakes\/acme\//,
   // The fix is "backup: false".
   /^mistakes\/proxmox-guests\/backup-into-itself-2\/fix-1$/,
 ]
@@ -40,8 +94,12 @@ export const historyLabEdits: readonly (readonly [old: string, now: string])[] =
 
 /** The definitions in lab.schema.json that are new or have a new form. They are left out on both sides. */
 export const changedSchemaPaths: readonly string[] = [
+  'apps',
+  'custom.additionalProperties.properties.directories',
+  'custom.additionalProperties.properties.files.items.anyOf.1.properties.owner',
   'firewall',
   'guest.properties.backup',
+  'guest.properties.create.properties.cloudInit',
   'proxmox.properties.watch',
   'slapd.properties.verify',
   'sshd.properties.keys',
@@ -57,7 +115,7 @@ export const newHistoryTexts: readonly RegExp[] = [
   // An outcome names the destroyed guests.
   /"destroyed":\{"\w+":\{(?:"backup":"[^"]+",)?"vmid":\d+\}\},/g,
   // A guest has a backup job of its own until it is destroyed, and its return is recorded in two stages.
-  /\{"id":"keep-backups:[^{}]*\},|,\{"id":"(?:end-kept-backups|record-return):[^{}]*\}/g,
+  /\{"id":"keep-backups:[^{}]*\},|,\{"id":"(?:end-kept-backups:|record-return:wiki)[^{}]*\}/g,
   /"backupJobs":\[\{"id":"quorate-leaving-\d+","disables":true\}\]/g,
   // The record of a destruction has the retention of the guest's jobs.
   /,"pruning":\[[^\]]*\]/g,
@@ -72,133 +130,14 @@ export const replacedPrograms: readonly string[] = []
 /** Whether the first run records new manifests although no file changes. */
 export const hasNewManifests: boolean = false
 
-const manifests = /: (?:render --json: stdout|out\/[^/]+\/manifest\.json)$/
-const printedPlans = /: plan(?: --json)?(?: --base HEAD)?: stdout$/
-const calls = /: run \d+: calls to \w+$/
-const inDestructions = (label: RegExp) =>
-  new RegExp(`^histories/(?:a guest is destroyed|an older commit would destroy).*: (?:${label.source})$`)
-
 /** By the first eight digits of the commit that this checkout is compared with. */
 export const intendedDifferences: Readonly<Record<string, readonly IntendedDifference[]>> = {
   [lastRelease]: [
-    {
-      reason: 'The host script has changed.',
-      where: calls,
-      lines: /^[-+] {2}(?:sum \| host\.sh \| \w{64}|script \| IyEvYmluL3No[\w+/=]+)$/,
-    },
-    {
-      reason: 'The digest of a plan covers the guests that leave the lab.',
-      where:
-        /^histories\/an administrator edits a file and a guest, .*(?:run 4: outcome|\/var\/lib\/quorate\/(?:copy\/)?deployed)$/,
-      lines: /^[-+] {2}"rollout": "\w{64}",?$/,
-    },
-    {
-      reason: 'So does that of a plan that destroys a guest.',
-      where: inDestructions(/run \d+: outcome|\w+:\/var\/lib\/quorate\/(?:copy\/)?deployed/),
-      lines: /^[-+] {2}"rollout": "\w{64}",?$/,
-    },
-    {
-      reason: 'A destruction is reported as done.',
-      where: inDestructions(/run \d+: outcome/),
-      lines: /^(?:- {6}"outcome": "nothing-to-do"|\+ {6}"outcome": "done"),$/,
-    },
-    {
-      reason: "A destroyed guest's configuration is not reported as left in place.",
-      where: inDestructions(/run \d+: outcome/),
-      lines:
-        /^-(?: {2}"left": \[| {2}\],| {4}[{}]| {6}"host": "pve\d",| {6}"path": "\/etc\/pve\/nodes\/.*\/\d+\.conf")$/,
-    },
-    {
-      reason: 'The title of a return and the note about a postponed destruction are reworded.',
-      where: inDestructions(/run \d+: outcome/),
-      lines: /^[-+] +"(?:title": "record that it (?:exists again|is back in the lab)"|wiki is not destroyed yet, )/,
-    },
-    {
-      reason: 'The job quorate-leaving-VMID is added, disabled and removed, and a return has a second record.',
-      where: inDestructions(/run \d+: calls to pve\d/),
-      lines:
-        /^\+(?:jobs|recovery| {2}fence \| \d+ \| <token>| {2}config \| \w{64} \| [\w+/=]+| {2}destruction \| \d+ \| \{"state":"returned",.*)$|^[-+] {2}file \| 0 \| \w+ \| \/etc\/pve\/jobs\.cfg \| 0640 \| root:www-data \| /,
-    },
-    {
-      reason: 'If that job was the last one, an empty line stays in jobs.cfg.',
-      where: inDestructions(/cluster:\/etc\/pve\/jobs\.cfg/),
-      lines: /^\+$/,
-    },
-    {
-      reason: 'Two tasks check the final backup, so the later ones have higher numbers.',
-      where: inDestructions(/run \d+: calls to pve\d/),
-      lines: /^[-+]task \d+-\d+$/,
-    },
-    {
-      reason: "The watchdog's risk says how far back its probe looks.",
-      where: manifests,
-      lines: /^\+ +"periodDays": 14,$/,
-    },
-    {
-      reason: 'The plan names the data that no backup has.',
-      where: /^settings\/guests\..*: plan --base HEAD: stdout$/,
-      lines: /^\+ {2}- No backup of \w+ has the .*\.$/,
-    },
-    {
-      reason: 'So does the effect of a guest whose backups start.',
-      where: /^settings\/.*: plan --json --base HEAD: stdout$/,
-      lines:
-        /^- +"detail": "\w+ is backed up (?:daily|weekly)\.",$|^\+ +"detail": "\w+ is backed up (?:daily|weekly)\. (?:No backup has the |\\"quorate status\\" names any disks)/,
-    },
-    {
-      reason: 'The advice to turn backups off is "backup: false".',
-      where: /: (?:stderr|check(?: --json)?: stdout)$/,
-      lines:
-        /^[-+] +"?help"?: "?(?:add {2}all: true {2}or remove \\?"exclude|write {2}backup: (?:null|false) {2}in guests\/)/,
-    },
-    {
-      reason: 'A storage under "backups" is enough to get backups.',
-      where: /: check: stdout$/,
-      lines: /^[-+] +help: name a storage under "backups" in services\/proxmox\.yaml(?:, and add {2}backup: daily)?$/,
-    },
-    {
-      reason: 'The description of "backups" names the default.',
-      where: /^help: lab\.schema\.json$/,
-      lines: /^[-+] +"description": "Backup storage, schedule and retention[. ]/,
-    },
-    {
-      reason: '--at also deploys another branch.',
-      where: /^help: deploy --help: stdout$/,
-      lines: /^[-+] +(?:--at <rev> .*|back|or that of another branch than the main one)$/,
-    },
-    {
-      reason: 'A guest is backed up without "backup" in its file.',
-      where: /^help: (?:upkeep|restore-test) --help: stdout$/,
-      lines:
-        /^[-+] +(?:--backup-first .*|file before updating it|back it up once more|guest +the guests to test .*|their file\)|up\))$/,
-    },
-    {
-      reason: 'A former ZeroTier gateway leaves the network, and the settings say what each device can reach.',
-      where: manifests,
-      lines:
-        /^\+ +(?:[[\]{}],?|"(?:run|visitors)": \[|"(?:sh|-c)",|"rm -f .*zerotier-one.*|"(?:device|user)": "\w+",?|"reach": \{\}?,?|"[\w ]+": \[|"(?:tcp|udp) [\d–-]+",?)$/,
-    },
-    {
-      reason: 'A file of SSH keys stays only if its host leaves the lab.',
-      where: manifests,
-      lines: /^(?:- +"stays": true|\+ +"stays": "if-host-leaves"),$/,
-    },
-    {
-      reason: 'The descriptions of acceptable errors, of a mode, and of two keys of k3s are new.',
-      where: /^help: lab\.schema\.json$/,
-      lines:
-        /^[-+] +"description": "(?:Warnings that you|The name that check|The file mode|Whether agents get|The interface for traffic)/,
-    },
-    {
-      reason: 'The review names the hosts behind a target or a path.',
-      where: printedPlans,
-      lines: /^[-+] +(?:! |"detail": ")(?:laptop can reach|\S+@pve\S* (?:gets|loses)) /,
-    },
-    {
-      reason: 'announce has no --held.',
-      where: /^help: announce --help: stdout$/,
-      lines: /^- +--held <state> /,
-    },
-    { reason: 'The version is new.', where: /^help: --version: stdout$/, lines: /^(?:-0\.3\.0|\+0\.4\.0)$/ },
+    ...helpDifferences,
+    ...findingDifferences,
+    ...fileDifferences,
+    ...planDifferences,
+    ...accessDifferences,
+    ...historyDifferences,
   ],
 }

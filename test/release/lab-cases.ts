@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { filterValues } from '../../renderers/shared/collections.ts'
+import { filterValues, mapValues } from '../../renderers/shared/collections.ts'
 import { readLabSourceFiles, type LabSourceFile } from '../../scripts/lib/definition/read-sources.ts'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { brokenLabNames, brokenLabSources } from '../definition/broken-lab.ts'
@@ -51,6 +51,10 @@ const toReleasedFiles = (values: Parameters<typeof labValuesToSources>[0]): LabF
 const makeComparable = (files: LabFiles): LabFiles =>
   writeOutDefaultBackups(filterValues(files, (_text, path) => !rewrittenFiles.includes(path)))
 
+/** Some labs of the tests mix real addresses with names that are reserved for documentation, which is an error now. */
+const withOwnNames = (files: LabFiles): LabFiles =>
+  mapValues(files, (text) => text.replaceAll(/\bexample\.(?:com|net|org)\b|\bremote\.example\b/g, 'example-lab.org'))
+
 /** A number below `limit`. It depends only on the name, so that a new case does not change what the others run. */
 const pickByName = (name: string, limit: number) => createHash('sha256').update(name).digest().readUInt32BE() % limit
 
@@ -78,7 +82,14 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
     if (!isWanted(`labs/${folder}`, !folder.startsWith('test/'))) continue
     const files = toFiles(readLabSourceFiles(join(repositoryRoot, folder)))
     const ownPlans = labsWithNewPlans.includes(folder) ? [] : plans
-    add(`labs/${folder}`, files, [...checks, 'render --json', ...failures, ...ownPlans, ...diffs, ...otherFormats])
+    add(`labs/${folder}`, folder.startsWith('test/') ? withOwnNames(files) : files, [
+      ...checks,
+      'render --json',
+      ...failures,
+      ...ownPlans,
+      ...diffs,
+      ...otherFormats,
+    ])
   }
 
   const mistakeLines = (name: string) => [...checks, ...takeTurns(name, ['render --json', ...failures], 15)]
@@ -86,7 +97,7 @@ export function listLabCases(isWanted: CaseFilter, everyCommand: boolean): reado
     if (isSampled(`errors/${name}`, 8)) add(`errors/${name}`, toFiles(brokenLabSources(name)), mistakeLines(name))
   for (const { name, files, before } of listMistakeLabs()) {
     if (!isSampled(`mistakes/${name}`, 30)) continue
-    add(`mistakes/${name}`, files, mistakeLines(name))
+    add(`mistakes/${name}`, withOwnNames(files), mistakeLines(name))
     if (before === undefined) continue
     add(`mistakes/${name}, as a change`, files, againstBase([...plans, ...takeTurns(name, diffs, 10)]), before)
   }

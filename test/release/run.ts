@@ -150,8 +150,7 @@ function report(results: ReadonlyMap<string, CaseResult>, commit: string): numbe
     if (used.has(entry)) print(`intended, in ${used.get(entry)} places: ${entry.reason}\n`)
     else if (!quick && only.length === 0) print(`listed as intended, but not found: ${entry.reason}\n`)
   }
-  if (unexplained.length > 0)
-    print('Lines with "-" are old. List intended differences in test/release/intended-differences.ts.\n')
+  if (unexplained.length > 0) print('Lines with "-" are old. List intended differences in test/release/intended/.\n')
   return failed
 }
 

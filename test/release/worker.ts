@@ -45,6 +45,9 @@ async function observe(version: typeof old, each: ObservedCase): Promise<Observa
 }
 
 async function observeOld(each: ObservedCase): Promise<Observations> {
+  // What is seen of the schema depends on changedSchemaPaths, which the cache does not know.
+  if (each.kind === 'help') return observe(old, each)
+
   const file = join(cacheFolder, `${createHash('sha256').update(JSON.stringify(each)).digest('hex')}.json.gz`)
   if (existsSync(file)) return JSON.parse(gunzipSync(readFileSync(file)).toString())
   const seen = await observe(old, each)

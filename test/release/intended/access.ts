@@ -1,0 +1,95 @@
+/** The intended differences in what plans say about access. */
+import type { IntendedDifference } from '../differences.ts'
+import { printedPlans } from './plans.ts'
+
+export const accessDifferences: readonly IntendedDifference[] = [
+  {
+    reason: 'The review names the hosts behind a target or a path, and rights on a node get a warning.',
+    where: printedPlans,
+    lines:
+      /^[-+](?: {2}[-!] |effect (?:peer-)?access-\w+: .*"detail":")(?:laptop can reach|(?:\S+@\S+|group \S+) (?:gets|loses)) /,
+  },
+  {
+    reason: 'The review names the hosts of an SSH key, and a key for a node gets a warning.',
+    where: printedPlans,
+    lines: [
+      /^[-+](?: {2}[-!] |effect access-\w+: .*"detail":")(?:\w+|any other user) may (?:no longer )?log in /,
+      /^[-+]headline: Grants SSH access to /,
+    ],
+  },
+  {
+    reason: 'The review says who gains or loses access over a VPN.',
+    where: printedPlans,
+    lines: [
+      /^\+(?: {2}! |effect access-\w+: .*"detail":")\w+ can (?:no longer )?reach .* over (?:ZeroTier, |the VPN )/,
+      /^\+headline: (?:Grants|Revokes) (?:ZeroTier|VPN) access /,
+    ],
+  },
+  {
+    reason: 'The review names the readers of the directory.',
+    where: printedPlans,
+    lines: [
+      /^\+(?: {2}[-!] |effect access-\w+: .*"detail":")\w+ can (?:no longer )?read the directory /,
+      /^\+headline: (?:Grants|Revokes) LDAP access /,
+    ],
+  },
+  {
+    reason: 'A service that has such an effect is not also listed as configured.',
+    where: printedPlans,
+    beside: /^\+.*(?:Grants|Revokes) (?:ZeroTier|LDAP) access /,
+    lines: [
+      /^-edit: \{"action":"Configures","noun":"service","subject":"(?:slapd|zerotier)"\}$/,
+      /^[-+]headline: Configures (?:slapd|tinc|zerotier)\b/,
+    ],
+  },
+  {
+    reason: 'A new realm gets a warning.',
+    where: printedPlans,
+    lines: /^[-+](?: {2}[-!] |effect realm-added: .*"detail":")Users of the realm \w+ can log in\./,
+  },
+  {
+    reason: 'The review says that a public host has no firewall.',
+    where: printedPlans,
+    lines: [
+      /^\+(?: {2}! |effect port-opened: .*"detail":")\w+ has a public address, and no firewall of the lab\./,
+      /^\+headline: Has no firewall on /,
+    ],
+  },
+  {
+    reason: 'Access comes first in a headline, so a full one counts other effects instead of naming them.',
+    where: printedPlans,
+    beside: /^\+headline: Has \d+ more effects?\.$/,
+    lines: [
+      /^[-+]headline: Has \d+ more effects?\.$/,
+      /^\+headline: (?:Grants access to \d+ accounts|Adds the realm \w+|Allows SSH password login on n2|Revokes SSH access for any other user)\.$/,
+      /^-headline: (?:Adds (?:box, desk|people1, people2|4 storages)|Turns on HA for desk1, files1)\.$/,
+      /^-headline: (?:Ignores a change to g2, g3|Interrupts dnsmasq, keepalived\.spare .*|Needs a manual installation of zerotier-one)\.$/,
+    ],
+  },
+  {
+    reason: 'The review says that a node accepts passwords.',
+    where: printedPlans,
+    lines: /^\+(?: {2}! |effect passwords-allowed: .*"detail":")\w+ accepts passwords over SSH\./,
+  },
+  {
+    reason: "The review warns that a realm's new settings may let other users in.",
+    where: printedPlans,
+    beside: /^\+.*The realm \w+ may let other users log in, /,
+    lines: [
+      /^\+(?: {2}! |effect realm-changed: .*"detail":")The realm \w+ may let other users log in, /,
+      /^\+headline: Changes the logins of /,
+      /^-(?:edit: \{"action":"Configures","noun":"service","subject":"proxmox"\}|headline: Configures proxmox on \d+ hosts?\.)$/,
+    ],
+  },
+  {
+    reason:
+      'The review names a VPN peer by its name, and the hosts that it loses. Its ports are not repeated in the headline.',
+    where: /^settings\/.*: plan .*stdout$/,
+    beside: /^\+.*\blaptop\b/,
+    lines: [
+      /^[-+](?: {2}! |effect peer-access-revoked: .*"detail":")laptop loses its access to /,
+      /^[-+](?: {2}- |effect port-(?:opened|closed): .*"detail":")(?:Opens|Closes) (?:tcp|udp) \d+ on .*\bpeer laptop\b/,
+      /^-headline: (?:Opens|Closes) (?:tcp|udp) \d+/,
+    ],
+  },
+]
