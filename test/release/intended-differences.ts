@@ -75,11 +75,15 @@ export const newCases: readonly RegExp[] = [
   /^mistakes\/wireguard\/nodes-apart(?:\/fix-1)?$/,
   // An SSH key can be a map, and "cloudInit" can be text.
   /^mistakes\/sshd\/(?:broken-key-3|key-outside-service(?:\/fix-1)?|unknown-host-2)$/,
+  /^settings\/sshd\.keys\.NAME\.(?:key|hosts) /,
   /^mistakes\/proxmox-guests\/cloud-init-syntax$/,
   // The plan says that the deployment will be refused, in place of the effects.
   /^settings\/(?:lab\.name changed|nodes\.id taken out), as a change$/,
   // A changed "onChange" gets a step. The release had none to compare it with.
   /^settings\/custom\.NAME\.onChange.*, as a change$/,
+  // These changes delete services/proxmox.yaml, whose users and realms are now removed in a step of their own.
+  /^settings\/proxmox\.(?:version|roles|realms(?:\.NAME\.(?:servers|baseDn|userAttribute))?) taken out, as a change$/,
+  /^settings\/proxmox\.storage(?:\.NAME\.(?:content|nfs(?:\.server|\.export)?))? taken out, as a change$/,
   // "survives" overrules "watch: false".
   /^mistakes\/proxmox-guests\/no-effect-2$/,
   // The fix is "backup: false".

@@ -92,4 +92,56 @@ export const accessDifferences: readonly IntendedDifference[] = [
       /^-headline: (?:Opens|Closes) (?:tcp|udp) \d+/,
     ],
   },
+  {
+    reason: "The review says that the tokens of a removed realm's users keep their permissions.",
+    where: printedPlans,
+    lines: /^[-+](?: {2}! |effect realm-removed: .*"detail":")Users of the realm \w+ cannot log in\./,
+  },
+  {
+    reason: 'A removed service whose effects name the lost access is not also listed as removed.',
+    where: /^settings\/(?:slapd|zerotier)\..* taken out, as a change: plan .*stdout$/,
+    lines: /^-(?:edit: \{"action":"Removes","noun":"service","subject":"|headline: Removes )(?:slapd|zerotier)\b/,
+  },
+  {
+    reason: 'The review warns before the last SSH key of a node is removed.',
+    where: printedPlans,
+    lines: [
+      /^\+(?: {2}! |effect last-key-removed: .*"detail":")The lab lists no SSH key for /,
+      /^\+headline: Removes the last listed SSH key of /,
+    ],
+  },
+  {
+    reason: 'A file of SSH keys is deleted with the service.',
+    where: /^settings\/sshd\.hosts taken out, as a change: plan --json .*stdout$/,
+    lines: [/^[-+](?:rollout \w{8} | +"digest": "\w{64}",$)/, /^[-+] +"service": "sshd",?$|^- +"stays": true$/],
+  },
+  {
+    reason: 'The review says what a replaced VPN key could reach.',
+    where: printedPlans,
+    lines: /^[-+](?: {2}! |effect peer-key-replaced: .*"detail":")Another key gets the access of /,
+  },
+  {
+    reason: "The review names a reader's new password.",
+    where: printedPlans,
+    lines: /^\+(?: {2}! |effect access-\w+: .*"detail":")\w+ reads the directory on .* with the password /,
+  },
+  {
+    reason: 'The review warns when an agent gets the k3s server token.',
+    where: printedPlans,
+    beside: /^\+.* gets the k3s server token, /,
+    lines: [
+      /^\+(?: {2}! |effect access-granted: .*"detail":")\w+ gets the k3s server token, /,
+      /^\+headline: Gives the k3s server token to |^-headline: Configures k3s on /,
+    ],
+  },
+  {
+    reason: 'The review warns when sshd listens on more addresses.',
+    where: printedPlans,
+    beside: /^\+.*Opens SSH to more networks on/,
+    lines: [
+      /^\+(?: {2}! |effect port-opened: .*"detail":")sshd on \w+ listens on /,
+      /^\+headline: Opens SSH to more networks on /,
+      /^-(?:edit: \{"action":"Configures","noun":"service","subject":"|headline: Configures )sshd\b/,
+    ],
+  },
 ]

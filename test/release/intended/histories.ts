@@ -117,4 +117,10 @@ export const historyDifferences: readonly IntendedDifference[] = [
     where: /^histories\/a member of a pool is down .*: run [13]: outcome$/,
     lines: /^(?:- {6}"outcome": "done"|\+ {6}"outcome": "nothing-to-do"),$/,
   },
+  {
+    reason: 'The return of a restored guest is recorded in two stages.',
+    where: /^histories\/an older commit would destroy .*: run 8: outcome$/,
+    lines:
+      /^\+ +(?:\},|\{|"id": "record-return:mail",|"kind": "record-return",|"routine": true,|"subject": "mail",|"when": "after-rollout")$/,
+  },
 ]

@@ -89,11 +89,11 @@ export const planDifferences: readonly IntendedDifference[] = [
     reason:
       'A change of records ends as soon as the daemon proves it, so the plan has that check, less time and a new digest.',
     where: printedPlans,
-    beside: /^\+ +"isRecordsOnly": true,$|^\+ \d+ +\w+ +quorate\/visitors\.nft .* 3 s$/,
+    beside: /^\+ +"isRecordsOnly": true,$|^\+ \d+ +\w+ +(?:quorate\/visitors\.nft|dnsmasq\.\w+) .* 3 s$/,
     lines: [
       /^[-+] +"(?:seconds": \d+|digest": "\w{64}"),?$/,
       /^[-+](?:rollout \w{8} .*|\d+ hosts?, \d+ files?, \d+ steps? in \d+ waves?, about .*)$/,
-      /^[-+] \d+ +\w+ +quorate\/visitors\.nft .* \d+ s$/,
+      /^[-+] \d+ +\w+ +(?:quorate\/visitors\.nft|dnsmasq\.\w+) .* \d+ s$/,
       /^\+ +(?:[[\]{}],?|"(?:reloaded|run)": \[|"is(?:Kernel|Records)Only": true,)$/,
       /^\+ +"(?:nft|list|table|inet|quorate_visitors|stdout": "comment \\"lets in \w+\\"|unit": "zerotier-one\.service)",?$/,
     ],
@@ -129,5 +129,78 @@ export const planDifferences: readonly IntendedDifference[] = [
       /^\+(?: {2}! |effect refusal-possible: .*"detail":")The deployment is refused unless that was already done in Proxmox VE: /,
       /^-headline: Ignores a change to \w+\.$|^\+headline: May be unable to change the disks of /,
     ],
+  },
+  {
+    reason: 'Prometheus proves that it has loaded a new scrape target.',
+    where: printedPlans,
+    beside: /^\+ +"isRecordsOnly": true,$/,
+    lines: [
+      /^\+ +"(?:sh|-c|#!\/bin\/sh\\n# Exits with 0 if Prometheus or Alertmanager has loaded its new files, .*|9090)",$/,
+      /^\+ +"(?:[-+]?[\d.]+(?::\d+)?|\/etc\/prometheus\/[\w.]+|unit": "prometheus\.service)",?$/,
+    ],
+  },
+  {
+    reason: 'The plan says what happens to pods if flannel changes its interface.',
+    where: printedPlans,
+    lines: /^\+flannel changes its interface on |^\+ {2}.*and need a restart if the MTU is smaller\.$/,
+  },
+  {
+    reason: 'Its configuration names that interface, so the digest is new.',
+    where: /^settings\/k3s\..*: plan .*stdout$/,
+    lines: /^[-+](?:rollout \w{8} | +"digest": "\w{64}",$)/,
+  },
+  {
+    reason: 'dnsmasq proves that it has loaded new records, with a script in place of one query.',
+    where: printedPlans,
+    beside: /^\+ +"isRecordsOnly": true,$/,
+    lines: [
+      /^\+ +"(?:#!\/bin\/sh\\n# Exits with 0 if dnsmasq has loaded its new records, .*|answers|options|log)",?$/,
+      /^\+ +"(?:\/etc\/dnsmasq\.\w+|[-+][\w.-]+\. (?:A|AAAA) [\d.:a-f]+|unit": "dnsmasq\.service)",?$/,
+      /^- +"(?:dig|\+short|\+time=2|\+tries=1|@[\d.]+|printer|A|stdout": "\^[\d.\\]+\$)",?$/,
+    ],
+  },
+  {
+    reason: 'A former ZeroTier gateway leaves the network, which is an action of its step.',
+    where: /^settings\/zerotier\..*: plan .*stdout$/,
+    beside: /^\+.*rm -f .*\/zerotier-one\/networks\.d\//,
+    lines: [
+      /^[-+](?:rollout \w{8} | +"digest": "\w{64}",$)/,
+      /^\+ +(?:sh -c |")rm -f .*\/zerotier-one\/networks\.d\/\w+\.conf/,
+      /^\+ +(?:[\]{}],?|"run": \[|"(?:sh|-c)",)$/,
+      /^- +"(?:rm|-f|\/var\/lib\/zerotier-one\/networks\.d\/\w+\.conf)",?$/,
+    ],
+  },
+  {
+    reason: 'The sentences about a certificate and about Ceph need no headline.',
+    where: printedPlans,
+    lines: [
+      /^[-+](?: {2}! |effect certificate-not-renewed: .*"detail":")(?:The certificate \w+ is no longer renewed\. )?The hosts keep it in /,
+      /^[-+](?: {2}! |effect ceph-unmanaged: .*"detail":")Ceph (?:leaves the lab\. It )?is not stopped, /,
+    ],
+  },
+  {
+    reason: 'A headline no longer counts "1 servers".',
+    where: printedPlans,
+    lines: /^[-+]headline: Reads the state of the UPS from 1 servers?\.$/,
+  },
+  {
+    reason: 'The plan predicts that a node with guests cannot join.',
+    where: /^settings\/corosync\..*: plan .*stdout$/,
+    lines: [
+      /^\+(?: {2}! |effect refusal-possible: .*"detail":")The deployment is refused unless the nodes are in one cluster already: /,
+      /^\+headline: May be unable to add the node /,
+    ],
+  },
+  {
+    reason: 'The plan says that a shorter retention needs --accept-loss.',
+    where: printedPlans,
+    lines:
+      /^[-+](?: {2}! |effect retention-shortened: .*"detail":")Older backups on \w+ will be deleted at the next backup run /,
+  },
+  {
+    reason: 'A host on which nothing changes is said to record its new settings.',
+    where: /^settings\/proxmox\.backups\.all .*: plan .*stdout$/,
+    lines:
+      /^(?:-(?:headline: |edit: \{"action":")Changes the settings of|\+(?:headline: |edit: \{"action":")Records new settings for)\b/,
   },
 ]
