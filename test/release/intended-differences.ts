@@ -84,6 +84,8 @@ export const newCases: readonly RegExp[] = [
   // These changes delete services/proxmox.yaml, whose users and realms are now removed in a step of their own.
   /^settings\/proxmox\.(?:version|roles|realms(?:\.NAME\.(?:servers|baseDn|userAttribute))?) taken out, as a change$/,
   /^settings\/proxmox\.storage(?:\.NAME\.(?:content|nfs(?:\.server|\.export)?))? taken out, as a change$/,
+  // The agent already has the interface that this change names, so it gets no step.
+  /^settings\/k3s\.podInterface set, as a change$/,
   // "survives" overrules "watch: false".
   /^mistakes\/proxmox-guests\/no-effect-2$/,
   // The fix is "backup: false".

@@ -12,6 +12,7 @@ export const accessDifferences: readonly IntendedDifference[] = [
   {
     reason: 'The review names the hosts of an SSH key, and a key for a node gets a warning.',
     where: printedPlans,
+    beside: /^\+.* may (?:no longer )?log in to /,
     lines: [
       /^[-+](?: {2}[-!] |effect access-\w+: .*"detail":")(?:\w+|any other user) may (?:no longer )?log in /,
       /^[-+]headline: Grants SSH access to /,
@@ -142,6 +143,32 @@ export const accessDifferences: readonly IntendedDifference[] = [
       /^\+(?: {2}! |effect port-opened: .*"detail":")sshd on \w+ listens on /,
       /^\+headline: Opens SSH to more networks on /,
       /^-(?:edit: \{"action":"Configures","noun":"service","subject":"|headline: Configures )sshd\b/,
+    ],
+  },
+  {
+    reason: 'A key that only gets another comment is not reported as revoked and granted.',
+    where: /^settings\/sshd\.keys\S* changed, as a change: plan .*stdout$/,
+    lines: [
+      /^-(?: {2}[-!] |effect access-\w+: .*"detail":")anna may (?:no longer )?log in with the key (?:anna|home)\./,
+      /^-(?:headline: (?:Revokes SSH access for|Grants SSH access to) anna\.)?$/,
+      /^\+edit: \{"action":"Configures","noun":"service","subject":"sshd"\}$/,
+    ],
+  },
+  {
+    reason: 'The keys of a host that leaves the service are revoked, and their file is deleted.',
+    where: /^settings\/sshd\.hosts .*: plan --base HEAD: stdout$/,
+    beside: /^\+.* ssh\/authorized_keys\/anna removed /,
+    lines: [
+      /^[-+](?:rollout \w{8} | \d+ +\w+ +ssh\/authorized_keys\/anna (?:stays|removed) )/,
+      /^\+headline: Revokes SSH access for anna\.$/,
+    ],
+  },
+  {
+    reason: 'The review says that password logins end.',
+    where: printedPlans,
+    lines: [
+      /^\+(?: {2}- |effect passwords-ended: .*"detail":")\w+ accepts no passwords over SSH from now on\./,
+      /^\+headline: Turns off SSH password login on /,
     ],
   },
 ]

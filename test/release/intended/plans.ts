@@ -203,4 +203,16 @@ export const planDifferences: readonly IntendedDifference[] = [
     lines:
       /^(?:-(?:headline: |edit: \{"action":")Changes the settings of|\+(?:headline: |edit: \{"action":")Records new settings for)\b/,
   },
+  {
+    reason: 'The review names every guest that loses its backups.',
+    where: printedPlans,
+    beside: /^-.* is no longer backed up\..* and \d+ more\.$/,
+    lines: /^[-+] {2}! \w+ is no longer backed up\. Its existing backups are kept\. The same applies to /,
+  },
+  {
+    reason: 'A plan that may be refused says so at its end, and lists the edit that it no longer calls ignored.',
+    where: printedPlans,
+    beside: /^\+headline: May be unable to /,
+    lines: /^\+(?:may be refused: the dry run, |headline: Changes the settings of desk\.$)/,
+  },
 ]
