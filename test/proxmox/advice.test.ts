@@ -16,6 +16,9 @@ let nodes: ProxmoxNodes
 const sh = (script: string) => nodes.sh('pve1', script)
 const config = (vmid: number) => sh(`sed '/^\\[/,$d' /etc/pve/nodes/pve1/*/${vmid}.conf`)
 
+/** The command at the end of a sentence. */
+const finalCommand = /(?<=run:? )(?:qm|pct) .*[^.]/
+
 async function follow(advice: string, command: RegExp) {
   const [found] = command.exec(advice) ?? []
   assert.ok(found, `${command} is not in: ${advice}`)
@@ -42,12 +45,13 @@ function changeWiki(changes: object) {
 }
 
 /** The plan's text for an edit to a protected guest, which is wiki (110) or docker (111). */
-function describeIgnoredEdit(guest: string, from: object, to: object): string {
+function describeManualEdit(guest: string, from: object, to: object): string {
   const patch = (lab: LabValues, keys: object) =>
     applyMergePatch(lab, { [`guests/${guest}.yaml`]: { survives: null, create: { ...keys } } })
   const base = applyMergePatch(everydayLab, { 'services/proxmox.yaml': { storage } })
   const before = patch(base, { options: { protection: true }, ...from })
-  return planEdit(before, patch(before, to)).effects.find(({ kind }) => kind === 'edit-ignored')?.detail ?? ''
+  const { effects } = planEdit(before, patch(before, to))
+  return effects.find(({ kind }) => kind === 'edit-ignored' || kind === 'refusal-possible')?.detail ?? ''
 }
 
 test('the suggested command lets an interrupted container creation start over', async () => {
@@ -96,8 +100,8 @@ test('the suggested commands change the disks and the firmware of a VM, which st
     [{}, { firmware: 'uefi' }],
   ] as const
   for (const [from, to] of edits) {
-    const advice = describeIgnoredEdit('docker', { storage: 'files', ...from }, to)
-    await follow(advice.replace('VOLUME', volume), /(?<=run: ).*/)
+    const advice = describeManualEdit('docker', { storage: 'files', ...from }, to)
+    await follow(advice.replace('VOLUME', volume), finalCommand)
   }
   assert.match(await config(111), /^bios: ovmf[^]*^efidisk0: [^]*^protection: 1\nsata0: more:[^]*^unused0: more:/m)
 })
@@ -112,7 +116,7 @@ test('the suggested command removes a guest that a restore test left behind', as
 
 test('the suggested commands move the disks of a container, even if it has a snapshot', async () => {
   await sh('pct shutdown 110')
-  await follow(describeIgnoredEdit('wiki', { storage: 'local-zfs' }, { storage: 'tank' }), /pct move-volume.*/)
+  await follow(describeManualEdit('wiki', { storage: 'local-zfs' }, { storage: 'tank' }), /pct move-volume.*/)
   changeWiki({ storage: 'tank', mounts: { ...mounts, '/srv': { disk: '1GiB', storage: 'tank' } } })
   await sh('pct snapshot 110 before; pct start 110')
   const advice = await readRefusal('deploy --apply')
@@ -123,8 +127,8 @@ test('the suggested commands move the disks of a container, even if it has a sna
 
 test('the suggested restore makes the container privileged, and it stays protected', async () => {
   const backup = await sh('vzdump 110 --storage files --bwlimit 0 >&2; ls /srv/files/dump/*.tar')
-  const advice = describeIgnoredEdit('wiki', { storage: 'tank' }, { privileged: true })
-  await follow(advice.replace('BACKUP', backup), /(?<=run: ).*/)
+  const advice = describeManualEdit('wiki', { storage: 'tank' }, { privileged: true })
+  await follow(advice.replace('BACKUP', backup), finalCommand)
   assert.match(await config(110), /^protection: 1/m)
   assert.not.match(await config(110), /^unprivileged: 1/m)
   assert.is(await sh('pct start 110; pct exec 110 -- cat /root/note /srv/note /data/note'), 'a\nb\nc')
