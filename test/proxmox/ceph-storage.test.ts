@@ -23,7 +23,9 @@ test('Proxmox VE accepts the storage, and the key files equal those of pvesm add
     far: { rbd: { pool: 'far', dataPool: 'ec', monitors: ['127.0.0.1:3300', '[::1]:3300'] }, content: ['images'] },
   }
   user.commit({ 'services/proxmox.yaml': JSON.stringify({ version: 9, storage }) })
-  const { output } = await user.deploy('--at HEAD')
+  // Without Ceph, the storage cannot be online.
+  const { output } = await user.quorate('deploy --apply --at HEAD', 4)
+  assert.match(output, 'the new backup storage "files" is offline on pve1')
   assert.not.match(output, 'YWRtaW4')
   await sh('cd /etc/pve/priv/ceph; cmp vms.keyring model.keyring && cmp files.secret model.secret')
   const parsed = await sh('pvesm set vms --krbd 0 && pvesh get /storage --output-format json 2>&1')
