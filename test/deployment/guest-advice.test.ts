@@ -96,6 +96,7 @@ const edits: readonly (readonly [guest: string, from: object, to: object, expect
   ['docker', { options }, { bootDisk: 'sata0' }, /--protection 0 && qm set 111 --delete scsi0 .*--protection 1$/],
   ['wiki', { options }, { privileged: true }, /loses its snapshots.*--protection 0 && pct restore 110 .*--protection 1$/],
   ['wiki', { storage: 'local-zfs' }, { storage: 'tank' }, /while the container is shut down.*pct move-volume 110 rootfs tank/],
+  ['wiki', { storage: 'local-zfs', options }, { storage: 'tank' }, /Omit --delete 1 .*--protection 0 && pct move-volume 110 .*--protection 1$/],
 ]
 
 for (const [guest, from, to, expected] of edits)

@@ -116,13 +116,14 @@ test('the suggested command removes a guest that a restore test left behind', as
 
 test('the suggested commands move the disks of a container, even if it has a snapshot', async () => {
   await sh('pct shutdown 110')
-  await follow(describeManualEdit('wiki', { storage: 'local-zfs' }, { storage: 'tank' }), /pct move-volume.*/)
+  await follow(describeManualEdit('wiki', { storage: 'local-zfs' }, { storage: 'tank' }), finalCommand)
   changeWiki({ storage: 'tank', mounts: { ...mounts, '/srv': { disk: '1GiB', storage: 'tank' } } })
   await sh('pct snapshot 110 before; pct start 110')
   const advice = await readRefusal('deploy --apply')
   await sh('pct shutdown 110')
-  await follow(advice, /pct move-volume.*(?= --delete 1$)/)
-  assert.match(await config(110), /^mp1: tank:[^]*^rootfs: tank:/m)
+  assert.match(advice, 'Omit --delete 1 if it has snapshots')
+  await follow(advice.replaceAll(' --delete 1', ''), finalCommand)
+  assert.match(await config(110), /^mp1: tank:[^]*^protection: 1$[^]*^rootfs: tank:/m)
 })
 
 test('the suggested restore makes the container privileged, and it stays protected', async () => {

@@ -41,7 +41,8 @@ function listStorageEdits(change: GuestChange): Sentences {
   const from = resolveGuestStorage(old.lab, old.host)
   const to = resolveGuestStorage(next.lab, next.host)
   const isNamed = old.host.guest.create.storage !== create.storage
-  const move = (slot: string, target: string) => adviseOnMovingDisk(locateGuest(change), slot, target)
+  const move = (slot: string, target: string) =>
+    adviseOnMovingDisk(locateGuest(change), slot, target, (command) => allowDespiteProtection(change, command))
   const sentences: string[] = []
   const stays = `The disk of ${name} stays on ${from}`
   const isLeft = from !== to && findFirstDiskMove(change) === null

@@ -20,10 +20,21 @@ export function suspendProtection(
   return `${set} 0 && ${command}${protection.after ? `; ${set} 1` : ''}`
 }
 
-/** Starts in lower case, and ends with the command. A move works on a protected guest, but not on a running container. */
-export function adviseOnMovingDisk({ tool, vmid }: GuestCommandTarget, slot: string, storage: string): string {
-  const [shutdownNote, move] = tool === 'pct' ? [' while the container is shut down', 'move-volume'] : ['', 'disk move']
-  return `move it${shutdownNote}. Omit the last option if it has snapshots, and run: ${tool} ${move} ${vmid} ${slot} ${storage} --delete 1`
+/**
+ * Starts in lower case, and ends with the command. Proxmox VE does not move the disk of a running container, and recent
+ * versions of 9 do not move that of a protected one either. `allowDespiteProtection` wraps a command for that.
+ */
+export function adviseOnMovingDisk(
+  { tool, vmid }: GuestCommandTarget,
+  slot: string,
+  storage: string,
+  allowDespiteProtection: (command: string) => string,
+): string {
+  const [shutdownNote, verb] = tool === 'pct' ? [' while the container is shut down', 'move-volume'] : ['', 'disk move']
+  const move = `${tool} ${verb} ${vmid} ${slot} ${storage} --delete 1`
+  const command = tool === 'pct' ? allowDespiteProtection(move) : move
+  const option = command.endsWith(move) ? 'the last option' : '--delete 1'
+  return `move it${shutdownNote}. Omit ${option} if it has snapshots, and run: ${command}`
 }
 
 /**

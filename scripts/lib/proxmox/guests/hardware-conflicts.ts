@@ -79,9 +79,13 @@ function findSlotConflict(slot: string, state: GuestHardware): HardwareConflict 
 function describeOtherStorage(key: string, place: string, state: GuestHardware): HardwareConflict {
   const storage = state.actual.get(key)
   const slot = findSlot(place, state.actual) ?? place
+  const protection = { before: state.actual.get('protection') === '1', after: true }
+  const move = adviseOnMovingDisk(state, slot, state.wanted.get(key) ?? '', (command) =>
+    suspendProtection(state, command, protection),
+  )
   return {
     what: `has its disk ${place.startsWith('/') ? 'at ' : ''}${place} on ${storage}, and quorate does not move disks`,
-    next: `write  storage: ${storage}  for that disk, or ${adviseOnMovingDisk(state, slot, state.wanted.get(key) ?? '')}`,
+    next: `write  storage: ${storage}  for that disk, or ${move}`,
   }
 }
 

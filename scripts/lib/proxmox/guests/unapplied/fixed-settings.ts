@@ -131,7 +131,8 @@ function compareStorage(guest: GuestHardwareState, plan: GuestCreationPlan): Gue
   const disk = findFirstDisk(guest, plan)
   if (wanted === undefined || disk === undefined || disk.storage === wanted) return null
 
-  const change = `otherwise, on ${guest.node}, ${adviseOnMovingDisk(guest, disk.slot, wanted)}`
+  const move = adviseOnMovingDisk(guest, disk.slot, wanted, (command) => allowDespiteProtection(guest, command))
+  const change = `otherwise, on ${guest.node}, ${move}`
   return {
     what: `the first disk of ${guest.name} is on ${disk.storage}, but the lab says ${wanted}`,
     next: adviseOnDifference(guest, `write "storage: ${disk.storage}" under "create"`, change),
