@@ -103,11 +103,14 @@ test('a change that Proxmox VE cannot apply fails with its error, and does not s
   assert.not.match(await config(), /^\[pve:pending\]|^mp1:/m)
 })
 
-test('excluding a disk from backups stays pending, and deploy and status print the reboot command', async () => {
+test('excluding a disk from backups restarts nothing, and the reboot command is printed only if it stays pending', async () => {
   const before = await initPid()
   changeWiki({}, { mounts: { '/data': { disk: '1GiB', backup: false } } })
-  assert.match((await user.deploy('--at HEAD')).output, 'pct reboot 110')
-  assert.match((await user.quorate('status', null)).output, 'pct reboot 110')
+  const outputs = [await user.deploy('--at HEAD'), await user.quorate('status', null)]
+  // Recent versions of Proxmox VE 9 apply this option at once.
+  const [active = '', pending] = (await config()).split('[pve:pending]')
+  assert.match(pending ?? active, /^mp0: (?!.*backup=1)/m)
+  for (const { output } of outputs) assert.is(output.includes('pct reboot 110'), pending !== undefined)
   assert.is(await initPid(), before)
 })
 
