@@ -1,6 +1,7 @@
 /** A container under HA and a VM are destroyed, brought back by a revert, and started again from another image. */
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, templateVolume, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { restartVmScript } from './harness/restart-vm.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { tinyVm, uploadTinyImage, waitForPowerButton } from './harness/tiny-vm.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
@@ -62,7 +63,7 @@ test('the guests get data, a pool and permissions after their creation', async (
   await user.quorate('deploy --apply --adopt --accept-outage watchdog')
 
   await onNode(`set -e; pct exec 110 -- sh -c 'echo written >/root/note; echo kept >/var/tmp/note'
-    qm stop 120; qemu-io -c 'write -P 0x5a 512M 64k' ${findVmDisk(120)}; qm start 120
+    ${restartVmScript(120, `qemu-io -c 'write -P 0x5a 512M 64k' ${findVmDisk(120)}`)}
     pveum user add anna@pve; pveum group add ops; pveum pool add apps; pveum pool modify apps --vms 110,120
     pveum acl modify /vms/110 --users anna@pve --roles PVEVMUser
     pveum acl modify /vms/120 --groups ops --roles PVEAuditor --propagate 0

@@ -8,6 +8,7 @@ import * as assert from 'uvu/assert'
 import { repositoryRoot } from '../conventions/source-tree.ts'
 import { checkOutCommit } from '../release/versions.ts'
 import { bootLab, createScratchFolder, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { restartVmScript } from './harness/restart-vm.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { tinyVm, uploadTinyImage } from './harness/tiny-vm.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
@@ -101,13 +102,13 @@ test('a pending line does not bring the size from before a resize back', async (
     user.commit(db({ disk, options: { ssd: true } }))
     await user.quorate('deploy --apply --postpone-restarts')
   }
-  await sh('qm stop 120; qm start 120')
+  await sh(restartVmScript(120))
   assert.match(await readSetting(vmConfig, 'scsi1'), /^two:.*size=2G,ssd=1$/)
 })
 
 test('a disk grows to the size that its volume has had since a resize by hand under a pending line', async () => {
   const value = await readSetting(vmConfig, 'scsi1')
-  await sh(`qm set 120 --scsi1 ${value},cache=writeback; qm disk resize 120 scsi1 3G; qm stop 120; qm start 120`)
+  await sh(`qm set 120 --scsi1 ${value},cache=writeback; qm disk resize 120 scsi1 3G; ${restartVmScript(120)}`)
   assert.match(await readSetting(vmConfig, 'scsi1'), 'size=2G')
   user.commit(db({ disk: '3GiB', options: { ssd: true } }))
   await user.quorate('deploy --apply')

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as assert from 'uvu/assert'
 import { bootLab, lanLab, writeLab, type ProxmoxNodes } from './harness/nodes.ts'
+import { restartVmScript } from './harness/restart-vm.ts'
 import { sequentialSuite } from './harness/sequential-suite.ts'
 import { tinyVm, uploadTinyImage, waitForPowerButton } from './harness/tiny-vm.ts'
 import { createLabUser, type LabUser } from './harness/user.ts'
@@ -46,7 +47,7 @@ test('guests with grown disks and manual backups are destroyed', async () => {
 
   await onNode(`set -e; pct exec 110 -- sh -c 'echo written >/srv/note'; pct resize 110 mp0 +100M
     vzdump 110 --storage safe --remove 0; vzdump 110 --storage safe --remove 0
-    qm stop 120; qm disk resize 120 scsi1 2G; qemu-io -c 'write -P 0x5a 1536M 64k' ${secondDisk}; qm start 120`)
+    ${restartVmScript(120, `qm disk resize 120 scsi1 2G; qemu-io -c 'write -P 0x5a 1536M 64k' ${secondDisk}`)}`)
   await waitForPowerButton(nodes, 'pve1', 120)
 
   user.commit({ 'guests/db.yaml': db({ destroy: 'db' }), 'guests/shop.yaml': shop('files', { destroy: 'shop' }) })
