@@ -77,7 +77,10 @@ export class Server {
   /** Resolves when systemd has finished the boot, with or without failed units. */
   async boot(hardware: Pick<Hardware, 'nicSlot'> = {}): Promise<void> {
     await this.powerOn(hardware)
-    await this.console('until systemctl is-system-running | grep -qxE "running|degraded"; do sleep 3; done', 600)
+    const isFinished = 'systemctl is-system-running | grep -qxE "running|degraded"'
+    const explainEmergency = 'journalctl --boot --priority warning --no-pager | tail -n 30; exit 1'
+    const check = `if systemctl is-active --quiet emergency.target; then ${explainEmergency}; fi`
+    await this.console(`until ${isFinished}; do ${check}; sleep 5; done`, 600)
   }
 
   /** Resolves early in the boot, when the serial console answers. */

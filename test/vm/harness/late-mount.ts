@@ -25,9 +25,12 @@ for try in $(seq 60); do
 done
 `
 
+/** An emulated processor can need more than systemd's 90 s before udev has found any disk. */
+const options = 'defaults,x-systemd.requires=late-disk.service,x-systemd.device-timeout=10min'
+
 export function lateMount(path: string): Pick<DiskContents, 'files' | 'dataMount'> {
   return {
     files: { '/etc/systemd/system/late-disk.service': unit, '/usr/local/sbin/wait-for-other-jobs': script },
-    dataMount: { path, options: 'defaults,x-systemd.requires=late-disk.service' },
+    dataMount: { path, options },
   }
 }
