@@ -97,7 +97,7 @@ test('a cloned container gets its own address and host keys, and quorate logs in
   const templateKey = await sh(`pct mount 901 >&2; ${readKey}; pct unmount 901; pct template 901 >&2`)
   commitGuest('wiki', 130, { type: 'lxc', memory: '256MiB' }, { clone: 901 })
   await user.deploy()
-  assert.match(await config(130), /^hostname: wiki\nmemory: 256\nnet0: .*ip=192\.0\.2\.130\/24/m)
+  assert.match(await config(130), /^hostname: wiki\nmemory: 256\n(?:meta: .*\n)?net0: .*ip=192\.0\.2\.130\/24/m)
   const key = await sh('ssh-keyscan -t ed25519 192.0.2.130 | grep -o "AAAA.*"')
   assert.not.match(templateKey, key)
 })

@@ -1,4 +1,5 @@
 /** Compares the table of passed-through options with the schemas of the real qm and pct. */
+import { isDeepStrictEqual } from 'node:util'
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { bindMountKind, pciKind } from '../../renderers/shared/guests/devices.ts'
@@ -51,29 +52,32 @@ const hardware = {
 const listSchemas = (scope: OptionScope) =>
   scope === 'vm' ? vm : scope === 'lxc' ? lxc : (hardware[scope][0]?.format ?? {})
 
+/** The table keeps these values, because labs on earlier versions of Proxmox VE 9 can use them. */
+const removedValues = ['ib700']
+
 test('each option of the table has the type, range and values that Proxmox VE gives it', () => {
   assert.ok(knownOptions.length > 200)
-  for (const { scope, name, kind, range, values, digits, defaultKey } of knownOptions) {
+  const differences = knownOptions.flatMap(({ scope, name, kind, range, values, digits, defaultKey }) => {
     const whole = listSchemas(scope)[name.replace('#', '0')]
     const schema = defaultKey === undefined ? whole : whole?.format?.[defaultKey]
     const { minimum = -Infinity, maximum = Infinity } = schema ?? {}
-    assert.equal(
-      {
-        type: ['boolean', 'integer', 'number'].includes(kind) ? kind : 'string',
-        range: range ?? [-Infinity, Infinity],
-        values: values?.toSorted(),
-        isDefaultKey: defaultKey !== undefined,
-      },
-      {
-        type: schema?.type,
-        range: [Number(minimum), Number(maximum)],
-        values: schema?.enum?.map(String).toSorted(),
-        isDefaultKey: schema?.default_key === 1 && schema !== whole && scope === 'vm',
-      },
-      `${name} of ${scope}`,
-    )
     if (digits !== undefined) assert.match(schema?.pattern ?? '', `{${digits}}`, name)
-  }
+
+    const table = {
+      type: ['boolean', 'integer', 'number'].includes(kind) ? kind : 'string',
+      range: range ?? [-Infinity, Infinity],
+      values: values?.filter((value) => !removedValues.includes(value) || schema?.enum?.includes(value)).toSorted(),
+      isDefaultKey: defaultKey !== undefined,
+    }
+    const real = {
+      type: schema?.type,
+      range: [Number(minimum), Number(maximum)],
+      values: schema?.enum?.map(String).toSorted(),
+      isDefaultKey: schema?.default_key === 1 && schema !== whole && scope === 'vm',
+    }
+    return isDeepStrictEqual(table, real) ? [] : [{ option: `${name} of ${scope}`, table, real }]
+  })
+  assert.equal(differences, [])
 })
 
 test('each option of Proxmox VE is in the table, or is refused', () => {
