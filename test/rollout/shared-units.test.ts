@@ -1,4 +1,4 @@
-/** A custom item that restarts the unit of another service interrupts that service, even if it does not say so. */
+/** The actions of a custom item cannot cost a quorum or a minimum, even if the item does not say what they interrupt. */
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { everydayLab, planEdit } from '../review/everyday-lab.ts'
@@ -11,11 +11,15 @@ const labWith = (items: object, content = 'a\n') => ({
   'files/nodes/etc/tuning': content,
 })
 
-/** Returns what each wave interrupts. */
-function planWaves(from: typeof everydayLab, to: typeof everydayLab) {
+function planSteps(from: typeof everydayLab, to: typeof everydayLab) {
   const { result } = planEdit(from, to)
   if (result.kind !== 'rollout') throw new Error(JSON.stringify(result))
-  return result.rollout.waves.map((steps) => steps.flatMap(({ interrupts }) => interrupts))
+  return result.rollout.waves
+}
+
+/** Returns what each wave interrupts. */
+function planWaves(from: typeof everydayLab, to: typeof everydayLab) {
+  return planSteps(from, to).map((steps) => steps.flatMap(({ interrupts }) => interrupts))
 }
 
 function assertOneNodeAtATime(waves: readonly (readonly string[])[], member: string) {
@@ -54,6 +58,43 @@ test('starting the unit, or restarting another one, interrupts nothing', () => {
     { unit: 'cron.service', do: 'restart' },
   ]
   assert.equal(planWaves(everydayLab, labWith({ tuning: item({ onChange }) })).flat(), [])
+})
+
+const unknownActions = [
+  { unit: 'pve-cluster.service', do: 'restart' },
+  { unit: 'networking.service', do: 'restart' },
+  { unit: 'nftables.service', do: 'reload' },
+  { run: ['ifreload', '-a'] },
+  { run: ['service', 'corosync', 'restart'] },
+  { run: ['reboot'] },
+  { run: ['systemctl', 'reboot'] },
+  { run: ['systemctl', 'restart', 'pve-*'] },
+  { run: ['systemctl', 'isolate', 'rescue'] },
+  { run: ['/usr/local/bin/tune'] },
+  { run: ['sh', '-c', 'systemctl restart cron && /usr/local/bin/tune'] },
+]
+for (const action of unknownActions)
+  test(`${JSON.stringify(action)} runs on one node at a time, between checks of the quorum`, () => {
+    const lab = labWith({ tuning: item({ onChange: [action], onRemove: [action] }) })
+    for (const waves of [planSteps(everydayLab, lab), planSteps(lab, everydayLab)])
+      assert.equal(
+        waves.map((steps) => steps.map(({ gate, whole, interrupts }) => ({ gate, whole, interrupts }))),
+        nodes.map(() => [{ gate: ['corosync'], whole: ['corosync'], interrupts: [] }]),
+      )
+  })
+
+test('an ordinary unit restarts on all nodes at once', () => {
+  const onChange = [
+    { run: ['systemctl', 'daemon-reload'] },
+    { run: ['sh', '-c', 'systemctl enable --now cron; systemctl try-restart cron'] },
+    { unit: 'nftables.service', do: 'enable' },
+    { unit: 'cron.service', do: 'restart' },
+  ]
+  const waves = planSteps(everydayLab, labWith({ tuning: item({ onChange }) }))
+  assert.equal(
+    waves.map((steps) => steps.map(({ gate }) => gate)),
+    [[[], [], []]],
+  )
 })
 
 test.run()

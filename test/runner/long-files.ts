@@ -81,6 +81,7 @@ export const longFiles: readonly string[] = [
   'simulator/example-lab',
   'rehearsal/machines/faults',
   'rehearsal/machines/repair',
+  'rehearsal/machines/own-commands',
   'rehearsal/machines/installed-services',
   'rehearsal/machines/peers',
   'rehearsal/machines/fourth-node',

@@ -101,6 +101,7 @@ export interface Step {
   /**
    * The previously working groups that the step affects, sorted. A group is affected if the step:
    * - changes or interrupts one of its members
+   * - runs the user's own commands on one of its voters
    * - cuts one of a member's two redundant paths
    * - relies on one of its members for the remaining path
    */

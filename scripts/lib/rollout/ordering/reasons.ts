@@ -49,6 +49,8 @@ export function explainStepOrder(
     reasons.push(`${part} is changed after less critical services, because quorum depends on it`)
   if (lockstep !== null) reasons.push(...lockstepReasons(draft, lockstep))
   if (unknownTransition !== null) reasons.push(`${unknownTransition}, so hosts are changed one at a time`)
+  for (const id of draft.endangered.filter((each) => !draft.down.has(each)))
+    reasons.push(`the actions of ${part} could affect ${id}, so voters change one at a time, and the quorum is checked`)
   const changes = draft.writes.flatMap((write) => write.changes)
   const staying = changes.filter(({ stays, path }) => stays === true && !isGuestConfigPath(path))
   if (staying.length > 0)

@@ -79,18 +79,18 @@ export function stepAffectedHosts(model: PlannerModel, draft: DraftStep, down: R
 }
 
 /**
- * Returns the groups with a member that the step changes, interrupts or deprives of a redundant path, and the groups
- * that provide the remaining paths. Sorted. `onlyWithMinimum` omits groups with a minimum of 0 that are affected only
- * indirectly.
+ * Returns the groups with a member that the step changes, endangers, interrupts or deprives of a redundant path, and the
+ * groups that provide the remaining paths. Sorted. `onlyWithMinimum` omits groups with a minimum of 0 that are affected
+ * only indirectly.
  */
 export function groupsAffectedByStep(model: PlannerModel, draft: DraftStep, onlyWithMinimum: boolean): readonly Id[] {
-  if (draft.ownMembers.length === 0 && draft.down.size === 0) return []
-  const ownMembers = new Set(draft.ownMembers)
+  const direct = new Set([...draft.ownMembers, ...draft.endangered])
+  if (direct.size === 0 && draft.down.size === 0) return []
   const fallbacks = fallbackProviders(model, draft)
-  const memberships = [...model.index.memberships([...ownMembers, ...draft.down, ...fallbacks])]
+  const memberships = [...model.index.memberships([...direct, ...draft.down, ...fallbacks])]
   const touched = memberships.filter(
     ({ group, member }) =>
-      ownMembers.has(member.id) ||
+      direct.has(member.id) ||
       (!(onlyWithMinimum && group.minimum === 0) && (isAffected(member, draft) || fallbacks.has(member.id))),
   )
   return unique(touched.map(({ group }) => group.id)).toSorted()

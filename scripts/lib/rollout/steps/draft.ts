@@ -30,6 +30,7 @@ import {
 import { matchEffectsToUndoneSteps } from './undo-effects.ts'
 import { handOverProjects } from './handover.ts'
 import { addInterruptionsOfSharedUnits } from './shared-units.ts'
+import { findEndangeredVoters } from './endangered-voters.ts'
 import { addRenewalEffect } from './lease-renewals.ts'
 
 export interface DraftStep {
@@ -42,6 +43,8 @@ export interface DraftStep {
   readonly writes: readonly HostWrite[]
   /** The group members that the written parts define, before or after the change. */
   readonly ownMembers: readonly Id[]
+  /** The voters that the user's own actions may take down, although nothing says so. */
+  readonly endangered: readonly Id[]
   /** Everything that is down during the step, including dependent members, under the old or the new definition. */
   readonly down: ReadonlySet<Id>
   readonly maxSeconds: number
@@ -136,14 +139,16 @@ function buildDraft(context: ServiceContext, changes: readonly FileChange[]): Dr
   const kinds = unique(hostChanges.map(({ kind }) => kind))
   const { layer, reach } = requireServicePartManifest(model, first.host, part)
   const notes: { first?: string; caution?: string } = transition.kind === 'rolling' ? transition : {}
+  const writes = reach === 'cluster' ? clusterWrites(context, hostChanges) : hostChanges.map(toHostWrite)
   return {
     service,
     part,
     layer: layer === layers.vpn && carriers.has(part) ? layers.quorumVpn : layer,
     reach,
     kind: kinds.length === 1 ? kinds[0]! : 'changed',
-    writes: reach === 'cluster' ? clusterWrites(context, hostChanges) : hostChanges.map(toHostWrite),
+    writes,
     ownMembers: unique(hostChanges.flatMap(memberIds)).toSorted(),
+    endangered: findEndangeredVoters(model, part, writes),
     down: model.interruption([...interrupts, ...removals.flatMap(memberIds), ...groupMemberIdsOnGuests(model, cutOff)]),
     maxSeconds: Math.max(...hostChanges.map((change) => totalInterruptionSeconds(change.effects))),
     unknownTransition: transition.kind === 'unexplained' ? transition.reason : null,
