@@ -12,7 +12,7 @@ import type { HostWrite } from '../rollout.ts'
 const foundationUnitPatterns = [
   /^(?:corosync|pve-cluster|pve-ha-|watchdog|etcd|k3s|ceph)/,
   /^(?:networking|ifup|systemd-networkd|NetworkManager|openvswitch|ovs|frr|bird)/,
-  /^(?:nftables|iptables|netfilter|ufw|firewalld|pve-firewall|proxmox-firewall|systemd-sysctl)/,
+  /^(?:nftables|iptables|netfilter|ufw|firewalld|(?:pve|proxmox)-firewall|systemd-sysctl)/,
   /^(?:wg-quick|tinc|zerotier|tailscale|netbird|nebula|openvpn|strongswan|ipsec)/,
   /^dbus|\.target$/,
 ]
