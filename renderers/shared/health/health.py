@@ -58,8 +58,12 @@ def copies(meant):
 def ties(meant):
     stores = {each["storage"]: each for each in api(f"/nodes/{NODE}/storage")}
     for guest in meant:
-        for key, value in api(f"/nodes/{NODE}/{guest['type']}/{guest['vmid']}/config").items():
+        config = api(f"/nodes/{NODE}/{guest['type']}/{guest['vmid']}/config")
+        for key, value in config.items():
             why = tie(guest, key, str(value), stores)
+            if why and str(config.get("protection")) == "1" and not re.match("hostpci|usb|dev", key):
+                tool = "pct" if guest["type"] == "lxc" else "qm"
+                why += f'; the guest is protected, so run "{tool} set {guest["vmid"]} --protection 0" first, and set it to 1 afterwards'
             if why:
                 trouble("tied-to-node", f"{guest['name']} {key}", f"{guest['name']} cannot start on another node, because {key} {why}")
 

@@ -49,6 +49,11 @@ testWithFakeCluster(
     assert.equal(troubles(cluster), ['backup-missing wiki', 'copy-old wiki on pve2', 'ha-error wiki', ...tied])
     assert.match(cluster.read('run/quorate-health'), 'is not on ZFS: pct move-volume 110 rootfs STORAGE')
     assert.match(cluster.read('run/quorate-health'), "--mp1 'tank:x,mp=/my files,mountoptions=noatime;nodev'\n")
+
+    cluster.write(conf, 'protection: 1\nrootfs: local-lvm:vm-110-disk-0\ndev0: /dev/dri/card0\n')
+    troubles(cluster)
+    assert.match(cluster.read('run/quorate-health'), /rootfs STORAGE; .* run "pct set 110 --protection 0" first/)
+    assert.match(cluster.read('run/quorate-health'), '--delete dev0\n')
   },
 )
 
