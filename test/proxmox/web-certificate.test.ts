@@ -83,6 +83,7 @@ test('a wildcard certificate is ordered with the DNS challenge', async () => {
 })
 
 test('with HAProxy on port 80, HAProxy answers the HTTP challenge', async () => {
+  await sh('mkdir /srv/site; systemd-run -q --unit site python3 -m http.server --directory /srv/site 8080')
   const frontends = { web: { listen: [{ network: 'lan', port: 80 }], backend: 'web' } }
   const backends = { web: { network: 'lan', port: 8080, servers: { pve1: {} } } }
   const haproxy = JSON.stringify({ hosts: ['pve1'], frontends, backends })
