@@ -45,13 +45,17 @@ async function expectExit(bench: TestBench, lab: LabRendering, exit: number, now
 
 test("a new item's failed command closes a merged step on every host with exit 3, and the correction deploys", () =>
   withBase(async (bench) => {
-    const { hosts } = await expectExit(
+    const { hosts, logs } = await expectExit(
       bench,
       render({ page: page('two'), setup: script('exit 1') }, 2),
       3,
       /n2: rolled back by quorate, but this new action failed .*etc\/setup/,
     )
     assert.equal([hosts['n1']?.outcome, hosts['n2']?.outcome, read(bench, 'loaded')], ['reverted', 'reverted', 'one\n'])
+    assert.equal(
+      logs?.map((command) => command.split(':')[0]),
+      ['n1', 'n2'],
+    )
     await expectSuccess(bench.deploy(render({ page: page('two'), setup: script('exit 0') }, 2)))
   }, 2))
 

@@ -62,7 +62,7 @@ export function buildDeploymentOutcome(run: DeploymentOutcomeInput, end: RunFail
   })
   const refusals = checks.refusals.map((error) => ({ ...withState(error.failure), exit: error.exit }))
   const unchecked = apply && refusals.length === 0 ? [] : [...checks.unchecked, ...listUncheckedOperations(records)]
-  const logs = steps.flatMap((step) => listLogCommands(progress, step))
+  const logs = unique(steps.flatMap((step) => listLogCommands(progress, step)))
   // Merged steps share their result.
   const undone = unique([...stepResults.values()]).filter((result) => result.kind === 'undone')
   const containerLogs = undone.flatMap((result) => result.containerLogs ?? [])
