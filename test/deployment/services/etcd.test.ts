@@ -2,8 +2,11 @@
 import { test } from 'uvu'
 import * as assert from 'uvu/assert'
 import { etcd } from '../../../renderers/etcd/index.ts'
+import { renderers } from '../../../renderers/index.ts'
 import type { Json } from '../../../renderers/renderer.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
+import { renderDebianLab } from '../../definition/base-labs.ts'
+import { customItemFiles, failingItem } from '../labs/custom-items.ts'
 import { withLabValue } from '../../renderers/with-lab-value.ts'
 import { loadTestLab } from '../../renderers/lab-folder.ts'
 import { expectRollout } from '../../rollout/lab.ts'
@@ -52,6 +55,37 @@ test('an etcd cluster can be removed member by member, although the rest loses i
     const without = { ...known, hosts: Object.fromEntries(hosts) }
     await expectSuccess(bench.deploy(without, { acceptOutage: ['etcd'] }))
     for (const host of names) assert.match(await runOnHost(bench, host, 'systemctl is-active etcd'), 'inactive')
+  }))
+
+const privateAddresses = Object.fromEntries(
+  [1, 2, 3].map((id) => [`nodes/n${id}.yaml`, { addresses: { public: { address: `10.0.0.${id}/24` } } }]),
+)
+const renderNodes = (files: Readonly<Record<string, string>>) => renderDebianLab(3, privateAddresses, files)
+const etcdFile = { 'services/etcd.yaml': '{ cluster: lab, hosts: [nodes], network: public, clients: members }\n' }
+
+test('a failed run stops the etcd cluster that it has started, and leaves an earlier one running', () =>
+  useAndClose(startTestBench(renderNodes(etcdFile), 20, renderers), async (bench) => {
+    const working = renderNodes(etcdFile)
+    const failing = renderNodes({ ...etcdFile, ...customItemFiles({ last: failingItem }) })
+    const readStates = async () => {
+      const states = Object.values(working.hosts).map(async ({ host, way }) => {
+        const remote = await bench.connect(host, way)
+        const { stdout } = await remote.exec('systemctl is-active etcd', '', 10_000)
+        remote.close()
+        return stdout.trim()
+      })
+      return await Promise.all(states)
+    }
+
+    const { exit, failure, hosts } = await bench.deploy(failing)
+    assert.is(exit, 3, JSON.stringify(failure))
+    assert.is(hosts['n2']?.outcome, 'reverted')
+    assert.equal(await readStates(), ['inactive', 'inactive', 'inactive'])
+    await expectSuccess(bench.deploy(renderNodes({})))
+
+    await expectSuccess(bench.deploy(working))
+    assert.is((await bench.deploy(failing)).exit, 3)
+    assert.equal(await readStates(), ['active', 'active', 'active'])
   }))
 
 test('etcd members restart one at a time, while the other two stay up', () => {

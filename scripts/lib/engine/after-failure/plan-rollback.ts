@@ -1,10 +1,13 @@
 /** Plans the rollout that takes the hosts from their confirmed steps back to the state before the run. */
+import type { Id } from '../../../../renderers/renderer.ts'
+import { layers } from '../../../../renderers/shared/model/part.ts'
+import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { isSshdPath } from '../../../../renderers/shared/access-paths.ts'
 import { listRenderedFileChanges, type FileChange } from '../../bundle/compare.ts'
 import type { HostConfigBundle, LabRendering } from '../../bundle/rendering.ts'
 import { mergeSameHostStepsInWave } from '../../rollout/steps/merge-steps.ts'
 import type { Rollout, Step } from '../../rollout/rollout.ts'
-import { observeHosts, planRolloutOnHosts } from '../plan-or-refuse.ts'
+import { observeHosts, planRolloutOnHosts, type RolloutPlannerInput } from '../plan-or-refuse.ts'
 import type { DeploymentRun } from '../run.ts'
 import { addAssumedServiceParts } from '../../hosts/state/assumed-state.ts'
 import type { ConfigGenerationState } from '../../hosts/state/facts.ts'
@@ -44,7 +47,8 @@ export async function planRollback(
     leaseRenewals: reverseRenewals(run, state, confirmed),
   }
   const input = { before: withAssumedState(current), after: withAssumedState(before), changes, observed }
-  const result = planRolloutOnHosts(run, input)
+  const acceptOutage = [...run.acceptOutage, ...listQuorumsStartedByRun(input, applied)]
+  const result = planRolloutOnHosts({ ...run, acceptOutage }, input)
   if (result.kind === 'refused')
     return `there is no safe order for a rollback (${result.refusals.map(({ why: reason }) => reason).join('; ')})`
   const reachable = [...state.facts.keys()].filter((host) => !state.lost.has(host))
@@ -57,6 +61,7 @@ export async function planRollback(
   return {
     ...state,
     ...keepActionTimes(result, confirmed),
+    acceptOutage,
     membershipPlan: null,
     before: current.hosts,
     assumed: withAssumedState(current).hosts,
@@ -73,6 +78,18 @@ export async function planRollback(
     readBacks: [],
     commit: null,
   }
+}
+
+/**
+ * Stopping such a quorum, as that of a new etcd, takes nothing down that worked before the run. `input` leads from the
+ * current state back. Once corosync has changed, the cluster's file system may depend on any of it, so none is stopped.
+ */
+function listQuorumsStartedByRun(input: RolloutPlannerInput, applied: readonly Step[]): readonly Id[] {
+  if (applied.some(({ layer }) => layer === layers.clusterMembership)) return []
+
+  const earlier = new Set(listRenderedGroups(input.after).map(({ id }) => id))
+  const started = listRenderedGroups(input.before).filter(({ id, kind }) => kind === 'quorum' && !earlier.has(id))
+  return started.filter(({ external }) => external === undefined).map(({ id }) => id)
 }
 
 /** Includes failed steps, whose own rollback cannot restore a lease while the server has the new reservation. */
