@@ -259,7 +259,7 @@ test('steps of one wave run one at a time if each needs HA disarmed', async ({ b
 })
 
 const stuckText = `error: stopped: manual action is needed (exit 4)
-  why   HA was disarmed and could not be rearmed: n1 refuses to run "arm-ha": ha-manager failed to arm HA: unable to open file: Permission denied; n2 refuses to run "arm-ha": ha-manager failed to arm HA: unable to open file: Permission denied; n3 refuses to run "arm-ha": ha-manager failed to arm HA: unable to open file: Permission denied
+  why   HA was disarmed and could not be rearmed: n1 refuses to rearm HA: ha-manager failed to arm HA: unable to open file: Permission denied; n2 refuses to rearm HA: ha-manager failed to arm HA: unable to open file: Permission denied; n3 refuses to rearm HA: ha-manager failed to arm HA: unable to open file: Permission denied
   where n1, n2, n3
   now   step 1 is confirmed; while HA is disarmed, no guest is recovered and no node is fenced anywhere in the cluster; n1, n2, n3 will rearm it automatically within S s, retrying every 10 s until that succeeds; step 1 remains applied: nothing else is changed until HA is known to be armed
   next  check "ha-manager status"; if HA is not armed, run "ha-manager crm-command arm-ha" on a node that has quorum

@@ -74,7 +74,7 @@ export async function tryVerb<Verb extends VerbName>(
   options: VerbCallOptions,
 ): Promise<CallResult<VerbReply<Verb>>> {
   const { args = [], input = [], timeoutMs, overrides, isReadOnly = readOnlyVerbs.has(verb) } = options
-  const { isFenced, reply, purpose = `run "${verb}"` }: HostScriptVerb = { ...hostScriptVerbs[verb], ...overrides }
+  const { isFenced, reply, purpose }: HostScriptVerb = { ...hostScriptVerbs[verb], ...overrides }
   const send = () => session[sendRawHostScriptCall](host, { verb, args: args.map(String), input, timeoutMs, isFenced })
   // The lease is renewed in the background, so it is rarely what the run waits for.
   const kind = verb === 'lease' ? 'ssh' : 'call'

@@ -28,16 +28,16 @@ export interface HostScriptVerb<Reply extends HostReplyLayout = HostReplyLayout>
   /** The call carries the run's fencing number, and the host refuses it if a newer run has taken over. */
   readonly isFenced: boolean
   readonly reply: Reply
-  /** Completes "pve1 refuses to …". Defaults to 'run "VERB"'. */
-  readonly purpose?: string
+  /** Completes "pve1 refuses to …". */
+  readonly purpose: string
 }
 
 function unfenced<R extends HostReplyLayout>(purpose: string, reply: R): HostScriptVerb<R> {
   return { isFenced: false, reply, purpose }
 }
 
-function fenced<R extends HostReplyLayout>(reply: R): HostScriptVerb<R> {
-  return { isFenced: true, reply }
+function fenced<R extends HostReplyLayout>(purpose: string, reply: R): HostScriptVerb<R> {
+  return { isFenced: true, reply, purpose }
 }
 
 /** Records without fields. `done` is required and confirms success. `flag` is optional and reports a condition. */
@@ -269,37 +269,37 @@ export const hostScriptVerbs = {
   ask: unfenced('run a query', {
     ended: requiredRecord({ exit: exitCodeField, stdout: base64TextField, stderr: base64TextField }),
   }),
-  task: fenced({}),
+  task: fenced('start a command', {}),
   tasked: unfenced('report the status of its command', {
     running: optionalRecord({ log: base64TextField }),
     ended: optionalRecord({ exit: exitCodeField, output: base64TextField }),
   }),
 
   // The phases of a step
-  open: fenced({ folder: requiredRecord({ path: nonEmptyField }), script: optionalRecord({ hash: sha256Field }) }),
-  stage: fenced({ staged: done }),
+  open: fenced('receive the new files', {
+    folder: requiredRecord({ path: nonEmptyField }),
+    script: optionalRecord({ hash: sha256Field }),
+  }),
+  stage: fenced('store the new files', { staged: done }),
   validate: unfenced('check the new files', {
     checked: requiredRecord({ on: enumField('real', 'copy') }),
     ...commandResults,
   }),
-  discard: fenced({ discarded: done }),
-  arm: fenced({ armed: requiredRecord({ seconds: integerField }) }),
-  begin: fenced({ begun: done }),
-  activate: {
-    ...fenced({
-      activated: done,
-      off: repeatedRecord({ vmid: integerField }),
-      waits: pendingChanges,
-      skipped: repeatedRecord({ index: integerField }),
-      tolerated: repeatedRecord({ index: integerField, problem: problemField }),
-    }),
-    purpose: 'activate',
-  },
-  prepare: fenced({ prepared: done }),
-  hold: fenced({ held: done }),
-  confirm: fenced({ confirmed: done, kept: adoptedFiles }),
-  settle: fenced({ confirmed: done }),
-  revert: fenced({
+  discard: fenced('discard the uploaded files', { discarded: done }),
+  arm: fenced('set its rollback timer', { armed: requiredRecord({ seconds: integerField }) }),
+  begin: fenced("start the step's first actions", { begun: done }),
+  activate: fenced('activate', {
+    activated: done,
+    off: repeatedRecord({ vmid: integerField }),
+    waits: pendingChanges,
+    skipped: repeatedRecord({ index: integerField }),
+    tolerated: repeatedRecord({ index: integerField, problem: problemField }),
+  }),
+  prepare: fenced('wait for the leading host', { prepared: done }),
+  hold: fenced("stop the step's units", { held: done }),
+  confirm: fenced('confirm the step', { confirmed: done, kept: adoptedFiles }),
+  settle: fenced('finish the confirmed step', { confirmed: done }),
+  revert: fenced('roll the step back', {
     reverted: optionalRecord({ by: enumField('deployer', 'already') }),
     stuck: optionalRecord({
       problem: problemField,
@@ -313,11 +313,11 @@ export const hostScriptVerbs = {
   }),
 
   // quorate's own state
-  record: fenced({ confirmed: done }),
-  prune: fenced({ pruned: done }),
-  failed: fenced({ kept: done }),
-  keys: fenced({ key: keyPairs, imported: repeatedRecord({ id: nonEmptyField }) }),
-  release: fenced({
+  record: fenced('record its files as deployed', { confirmed: done }),
+  prune: fenced('delete old versions of its files', { pruned: done }),
+  failed: fenced("store the run's result", { kept: done }),
+  keys: fenced('generate its keys', { key: keyPairs, imported: repeatedRecord({ id: nonEmptyField }) }),
+  release: fenced("remove quorate's state", {
     state: flag,
     // A full disk may have joined two lines of the host's list.
     kept: { ...repeatedRecord({ path: nonEmptyField, was: nullableField(anyTextField) }), endsInText: true as const },
@@ -325,8 +325,8 @@ export const hostScriptVerbs = {
   }),
 
   // Packages
-  repository: fenced({}),
-  packages: fenced({ begun: done }),
+  repository: fenced('change its apt sources', {}),
+  packages: fenced('install packages', { begun: done }),
   installing: unfenced('report the status of its package installation', {
     installing: requiredRecord({
       state: enumField('running', 'plan', 'install', 'lost'),
@@ -338,65 +338,74 @@ export const hostScriptVerbs = {
     running: repeatedRecord({ name: nonEmptyField }),
     held: heldUnits,
   }),
-  held: fenced({ changed: repeatedRecord({}) }),
-  enable: fenced({
+  held: fenced('disable the units of new packages', { changed: repeatedRecord({}) }),
+  enable: fenced('repair its units', {
     repaired: repeatedRecord({ command: nonEmptyField }),
     unrepaired: repeatedRecord({ command: nonEmptyField, error: base64TextField }),
     inactive: repeatedRecord({ unit: nonEmptyField }),
   }),
 
   // Proxmox VE: HA
-  'note-ha': fenced({ noted: requiredRecord({ seconds: integerField }) }),
-  'disarm-ha': fenced({ told: flag, failed: optionalRecord({ reason: base64TextField }) }),
-  'arm-ha': fenced({ told: done }),
-  'drop-ha': fenced({ dropped: done }),
-  'forget-ha': fenced({ dropped: done }),
+  'note-ha': fenced('prepare to disarm HA', { noted: requiredRecord({ seconds: integerField }) }),
+  'disarm-ha': fenced('disarm HA', { told: flag, failed: optionalRecord({ reason: base64TextField }) }),
+  'arm-ha': fenced('rearm HA', { told: done }),
+  'drop-ha': fenced('rearm HA', { dropped: done }),
+  'forget-ha': fenced('cancel the timer that rearms HA', { dropped: done }),
 
   // Proxmox VE: guests
-  make: fenced({ making: done }),
-  made: fenced({ making: requiredRecord({ state: jobState, output: base64TextField }), guest: guests }),
-  seen: fenced({ seen: done }),
-  relocations: fenced({ relocations: done }),
-  guestfiles: fenced({ guestfiles: done }),
-  recovery: fenced({ recovered: done }),
-  configure: fenced({ configured: done }),
-  unarchive: fenced({ added: repeatedRecord({ kind: enumField('file', 'storage'), name: nonEmptyField }) }),
-  jobs: fenced({ jobs: done }),
-  stop: fenced({ stopped: done }),
-  vendor: fenced({ written: repeatedRecord({}), vendor: done }),
+  make: fenced('create a guest', { making: done }),
+  made: fenced('create a guest', {
+    making: requiredRecord({ state: jobState, output: base64TextField }),
+    guest: guests,
+  }),
+  seen: fenced('update its record of guests', { seen: done }),
+  relocations: fenced('update its record of moving guests', { relocations: done }),
+  guestfiles: fenced("write a guest's files", { guestfiles: done }),
+  recovery: fenced('update its record of backups and restores', { recovered: done }),
+  configure: fenced('configure the restored guest', { configured: done }),
+  unarchive: fenced('restore its files', {
+    added: repeatedRecord({ kind: enumField('file', 'storage'), name: nonEmptyField }),
+  }),
+  jobs: fenced('update the backup jobs', { jobs: done }),
+  stop: fenced('shut a guest down', { stopped: done }),
+  vendor: fenced('write the cloud-init files', { written: repeatedRecord({}), vendor: done }),
 
   // Proxmox VE: the cluster
   parse: unfenced("run Proxmox VE's parsers", {
     parsed: flag,
     complaint: repeatedRecord({ file: nonEmptyField, message: base64TextField }),
   }),
-  'cluster-move': fenced({ moving: done }),
-  'cluster-moved': fenced({ move: requiredRecord({ state: jobState, output: base64TextField }) }),
-  'cluster-settled': fenced({}),
-  'cluster-restart': fenced({ restarted: done }),
-  'cluster-tell': fenced({ told: requiredRecord({ exit: exitCodeField, output: base64TextField }) }),
-  'cluster-enter': fenced({ enters: requiredRecord({ file: nonEmptyField }) }),
-  'cluster-key': fenced({ key: requiredRecord({ line: base64TextField }) }),
-  'cluster-let': fenced({}),
-  'cluster-known': fenced({}),
-  'cluster-save': fenced({}),
-  'cluster-leave': fenced({ left: done }),
-  'cluster-revoke': fenced({}),
-  'cluster-forget': fenced({
+  'cluster-move': fenced('create or join the cluster', { moving: done }),
+  'cluster-moved': fenced('create or join the cluster', {
+    move: requiredRecord({ state: jobState, output: base64TextField }),
+  }),
+  'cluster-settled': fenced('finish creating or joining the cluster', {}),
+  'cluster-restart': fenced('restart corosync and pve-cluster', { restarted: done }),
+  'cluster-tell': fenced('run pvecm', { told: requiredRecord({ exit: exitCodeField, output: base64TextField }) }),
+  'cluster-enter': fenced("copy the deployer's SSH key", { enters: requiredRecord({ file: nonEmptyField }) }),
+  'cluster-key': fenced("show root's public SSH key", { key: requiredRecord({ line: base64TextField }) }),
+  'cluster-let': fenced("authorize another node's SSH key", {}),
+  'cluster-known': fenced("update root's known_hosts", {}),
+  'cluster-save': fenced('back up /etc/pve', {}),
+  'cluster-leave': fenced('leave the cluster', { left: done }),
+  'cluster-revoke': fenced("revoke another node's SSH key", {}),
+  'cluster-forget': fenced("delete the cluster's secrets", {
     deleted: repeatedRecord({ kind: enumField('cluster', 'vpn', 'certificates', 'copies') }),
     kept: repeatedRecord({ path: nonEmptyField }),
   }),
-  'cluster-rescue': fenced({ rescued: done }),
-  'cluster-certificates': fenced({ certificates: optionalRecord({ archive: base64BytesField }) }),
-  'cluster-certify': fenced({}),
+  'cluster-rescue': fenced("move the lost node's guests", { rescued: done }),
+  'cluster-certificates': fenced('export the certificates of the quorum device', {
+    certificates: optionalRecord({ archive: base64BytesField }),
+  }),
+  'cluster-certify': fenced('import the certificates of the quorum device', {}),
 
   // The quorum device
-  'cluster-request': fenced({
+  'cluster-request': fenced('request a certificate from the quorum device', {
     request: requiredRecord({ content: base64BytesField }),
     signed: optionalRecord({ archive: base64BytesField }),
   }),
-  'cluster-accept': { ...fenced({}), purpose: 'import the certificate' },
-  'cluster-device': { ...fenced({ configured: flag, running: flag }), purpose: 'change its quorum device' },
+  'cluster-accept': fenced('import the certificate', {}),
+  'cluster-device': fenced('change its quorum device', { configured: flag, running: flag }),
   qnetd: unfenced('act as a quorum device', { signed: optionalRecord({ archive: base64BytesField }) }),
 } as const
 
@@ -424,20 +433,7 @@ export const awaitedActivities: Readonly<Partial<Record<VerbName, string>>> = {
   look: 'report the state of its files',
   fencing: 'report the state of HA',
   probe: 'pass its health checks',
-  stage: 'store the new files',
-  arm: 'set its rollback timer',
   activate: "install the files and run the step's actions",
-  confirm: 'confirm the step',
-  revert: 'roll the step back',
-  keys: 'generate its keys',
   tasked: 'finish a running command',
   installing: 'install packages',
-  made: 'create a guest',
-  stop: 'shut a guest down',
-  'note-ha': 'prepare to disarm HA',
-  'disarm-ha': 'disarm HA',
-  'arm-ha': 'rearm HA',
-  'drop-ha': 'rearm HA',
-  'cluster-moved': 'create or join the cluster',
-  'cluster-leave': 'leave the cluster',
 }
