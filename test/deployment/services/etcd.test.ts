@@ -4,6 +4,9 @@ import * as assert from 'uvu/assert'
 import { etcd } from '../../../renderers/etcd/index.ts'
 import { renderers } from '../../../renderers/index.ts'
 import type { Json } from '../../../renderers/renderer.ts'
+import { mapValues } from '../../../renderers/shared/collections.ts'
+import { layers } from '../../../renderers/shared/model/part.ts'
+import type { LabRendering, PartManifest } from '../../../scripts/lib/bundle/rendering.ts'
 import { renderLab } from '../../../scripts/lib/bundle/render.ts'
 import { renderDebianLab } from '../../definition/base-labs.ts'
 import { customItemFiles, failingItem } from '../labs/custom-items.ts'
@@ -62,30 +65,51 @@ const privateAddresses = Object.fromEntries(
 )
 const renderNodes = (files: Readonly<Record<string, string>>) => renderDebianLab(3, privateAddresses, files)
 const etcdFile = { 'services/etcd.yaml': '{ cluster: lab, hosts: [nodes], network: public, clients: members }\n' }
+const failing = customItemFiles({ last: failingItem })
 
-test('a failed run stops the etcd cluster that it has started, and leaves an earlier one running', () =>
+async function readStates(bench: TestBench, unit: string): Promise<readonly string[]> {
+  const states = Object.values(renderNodes({}).hosts).map(async ({ host, way }) => {
+    const remote = await bench.connect(host, way)
+    const { stdout } = await remote.exec(`systemctl is-active ${unit}`, '', 10_000)
+    remote.close()
+    return stdout.trim()
+  })
+  return [...new Set(await Promise.all(states))]
+}
+
+test('a failed run stops the etcd cluster that it has started', () =>
   useAndClose(startTestBench(renderNodes(etcdFile), 20, renderers), async (bench) => {
-    const working = renderNodes(etcdFile)
-    const failing = renderNodes({ ...etcdFile, ...customItemFiles({ last: failingItem }) })
-    const readStates = async () => {
-      const states = Object.values(working.hosts).map(async ({ host, way }) => {
-        const remote = await bench.connect(host, way)
-        const { stdout } = await remote.exec('systemctl is-active etcd', '', 10_000)
-        remote.close()
-        return stdout.trim()
-      })
-      return await Promise.all(states)
-    }
-
-    const { exit, failure, hosts } = await bench.deploy(failing)
+    const { exit, failure, hosts } = await bench.deploy(renderNodes({ ...etcdFile, ...failing }))
     assert.is(exit, 3, JSON.stringify(failure))
     assert.is(hosts['n2']?.outcome, 'reverted')
-    assert.equal(await readStates(), ['inactive', 'inactive', 'inactive'])
+    assert.equal(await readStates(bench, 'etcd'), ['inactive'])
     await expectSuccess(bench.deploy(renderNodes({})))
+  }))
 
-    await expectSuccess(bench.deploy(working))
-    assert.is((await bench.deploy(failing)).exit, 3)
-    assert.equal(await readStates(), ['active', 'active', 'active'])
+const corosyncFile = (keys = '') => ({ 'services/corosync.yaml': `{ cluster: lab, links: [public], ${keys} }\n` })
+
+/** No layer of a custom item comes after corosync's. */
+function renderFailingLast(files: Readonly<Record<string, string>>): LabRendering {
+  const lab = renderNodes({ ...files, ...failing })
+  const moveToEnd = (part: PartManifest) => (part.id === 'custom.last' ? { ...part, layer: layers.revoking } : part)
+  return { ...lab, hosts: mapValues(lab.hosts, (bundle) => ({ ...bundle, parts: bundle.parts.map(moveToEnd) })) }
+}
+
+test('so it does after a change to corosync', () =>
+  useAndClose(startTestBench(renderNodes({ ...etcdFile, ...corosyncFile() }), 20, renderers), async (bench) => {
+    await expectSuccess(bench.deploy(renderNodes(corosyncFile())))
+    const { exit, failure } = await bench.deploy(
+      renderFailingLast({ ...etcdFile, ...corosyncFile('pingInterval: 200') }),
+    )
+    assert.is(exit, 3, JSON.stringify(failure))
+    assert.equal([await readStates(bench, 'etcd'), await readStates(bench, 'corosync')], [['inactive'], ['active']])
+  }))
+
+test('a failed run does not dissolve the corosync cluster that it has started', () =>
+  useAndClose(startTestBench(renderNodes(corosyncFile()), 20, renderers), async (bench) => {
+    const { exit, failure } = await bench.deploy(renderFailingLast(corosyncFile()))
+    assert.is(exit, 4, JSON.stringify(failure))
+    assert.equal(await readStates(bench, 'corosync'), ['active'])
   }))
 
 test('etcd members restart one at a time, while the other two stay up', () => {

@@ -1,6 +1,5 @@
 /** Plans the rollout that takes the hosts from their confirmed steps back to the state before the run. */
 import type { Id } from '../../../../renderers/renderer.ts'
-import { layers } from '../../../../renderers/shared/model/part.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { isSshdPath } from '../../../../renderers/shared/access-paths.ts'
 import { listRenderedFileChanges, type FileChange } from '../../bundle/compare.ts'
@@ -47,7 +46,7 @@ export async function planRollback(
     leaseRenewals: reverseRenewals(run, state, confirmed),
   }
   const input = { before: withAssumedState(current), after: withAssumedState(before), changes, observed }
-  const acceptOutage = [...run.acceptOutage, ...listQuorumsStartedByRun(input, applied)]
+  const acceptOutage = [...run.acceptOutage, ...listQuorumsStartedByRun(input)]
   const result = planRolloutOnHosts({ ...run, acceptOutage }, input)
   if (result.kind === 'refused')
     return `there is no safe order for a rollback (${result.refusals.map(({ why: reason }) => reason).join('; ')})`
@@ -82,14 +81,12 @@ export async function planRollback(
 
 /**
  * Stopping such a quorum, as that of a new etcd, takes nothing down that worked before the run. `input` leads from the
- * current state back. Once corosync has changed, the cluster's file system may depend on any of it, so none is stopped.
+ * current state back. A new corosync cluster stays, because its nodes cannot write to /etc/pve without the quorum.
  */
-function listQuorumsStartedByRun(input: RolloutPlannerInput, applied: readonly Step[]): readonly Id[] {
-  if (applied.some(({ layer }) => layer === layers.clusterMembership)) return []
-
+function listQuorumsStartedByRun(input: RolloutPlannerInput): readonly Id[] {
   const earlier = new Set(listRenderedGroups(input.after).map(({ id }) => id))
   const started = listRenderedGroups(input.before).filter(({ id, kind }) => kind === 'quorum' && !earlier.has(id))
-  return started.filter(({ external }) => external === undefined).map(({ id }) => id)
+  return started.filter(({ id, external }) => id !== 'corosync' && external === undefined).map(({ id }) => id)
 }
 
 /** Includes failed steps, whose own rollback cannot restore a lease while the server has the new reservation. */
