@@ -34,7 +34,7 @@ test('a migration waits for the repair, as the dry run says', () =>
   useAndClose(startPoolLab(), async (bench) => {
     bench.breakMember('cache1')
     await bench.commit(memberFile('cache2', { node: 'pve2' }))
-    assert.match((await predict(bench, '')).refusal, 'custom.cache would drop to 0')
+    assertFailure((await bench.deploy({ apply: false })).failure, 'group-unhealthy', ['custom.cache would drop to 0'])
 
     await bench.commit(repair)
     assert.equal(await predict(bench, 'migrate-guest'), { when: 'after-rollout', refusal: '' })

@@ -59,7 +59,7 @@ const tested: GuardTable['tested'] = {
     ['passGate', 'a guest is not destroyed while the other member is stopped'],
     ['findStepsToPrecede', '--backup-first does not suspend the last healthy member'],
     ['checkOutageNames', 'a misspelled outage changes nothing'],
-    ['assertGuestSafeToInterrupt', 'the last healthy member is not migrated'],
+    ['assertGuestSafeToInterrupt', 'a guest is not shut down if the other member fails during the steps'],
     ['destroyGuest: refuseIfStillNeeded #1', 'a guest is not shut down if the other member fails during the steps'],
     ['destroyGuest: refuseIfStillNeeded #2', 'a guest is started again if the other member fails during the final backup'],
   ],

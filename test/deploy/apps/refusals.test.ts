@@ -87,6 +87,7 @@ test('new settings of a network are refused, unless it gets a new name', async (
   const withNetwork = (keys: string) =>
     renderAppLab({ 'apps/shop/compose.yaml': `${shopCompose}networks:\n  default: { ${keys} }\n` })
   const subnet = 'ipam: { config: [{ subnet: 172.30.0.0/24 }] }'
+  await expectSuccess(bench.deploy(renderAppLab()))
   assert.is((await bench.deploy(withNetwork('driver: bridge, labels: { a: b }'), { apply: false })).failure, null)
 
   assert.match((await expectRefusal(bench, withNetwork(subnet), 'application-setting-fixed')).what, 'shop_default')

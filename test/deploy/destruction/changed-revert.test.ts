@@ -16,12 +16,12 @@ const readPruning = () => JSON.parse(bench.read('pve1', 'etc/pve/quorate/destroy
 test.before(async () => {
   bench = await deploySmallLab({ ...notes('fast'), 'services/proxmox.yaml': storagesFile('safe', 'fast') })
   data = bench.readVolumes()
+  bench.sh('pve1', 'pct resize 140 rootfs 6G; for _ in 1 2; do vzdump 140 --storage safe --remove 0; done')
+  await bench.deployChange(notes('fast', { destroy: 'notes' }))
 })
 test.after(() => bench.close())
 
-test('the destruction of a guest with a grown disk and manual backups records its job', async () => {
-  bench.sh('pve1', 'pct resize 140 rootfs 6G; for _ in 1 2; do vzdump 140 --storage safe --remove 0; done')
-  await bench.deployChange(notes('fast', { destroy: 'notes' }))
+test('the destruction of a guest with a grown disk and manual backups records its job', () => {
   assert.equal([bench.readVolumes(), readPruning().length], [[], 1])
 })
 
