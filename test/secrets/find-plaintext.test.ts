@@ -142,6 +142,7 @@ password_encryption = scram-sha-256
 ADMIN_TOKEN='$argon2id$v=19$m=65540,t=3,p=4$c2FsdA$aGFzaA'
 rootpw {SSHA}aGFzaGFuZHNhbHQ=
 Password: see the wiki
+token eva@pve!deploy
 # The token: it must be long
 ssl_client_key = client.key
 grep -q -- '-----BEGIN PRIVATE KEY-----' "$1"

@@ -144,7 +144,10 @@ function selectLiteral(
   const isExpression = !isQuoted && expressionPattern.test(value) && !isRandomAfterSymbol(value)
   // Compose, Kubernetes and quorate itself refer to a stored secret in this way.
   const isSecretName = name === 'secret' && /^[a-z]+\d?(?:[._-][a-z]+\d?)+$/.test(value)
-  return !isSentence && !isExpression && !isSecretName && isLiteralSecret(value, strength) ? [{ start, end, name }] : []
+  // The ID of an API token in Proxmox VE.
+  const isTokenId = name === 'token' && /^[^\s@]+@[\w.-]+![A-Za-z][\w.-]*$/.test(value)
+  const isOther = isSentence || isExpression || isSecretName || isTokenId
+  return !isOther && isLiteralSecret(value, strength) ? [{ start, end, name }] : []
 }
 
 /** Separates two arguments, in a shell or in a list of JSON or YAML. */
