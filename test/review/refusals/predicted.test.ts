@@ -106,6 +106,12 @@ test('a refusal that depends on the hosts is only called possible', () => {
     assert.equal(predict(deployed, change), ['refusal-possible'], JSON.stringify(change))
 })
 
+test('a guest with two disks on a removed storage is named once', () => {
+  const first = applyMergePatch(baseLab, { [crm]: vm({ storage: 'left', disks: { scsi1: { disk: '2GiB' } } }) })
+  const { effects } = planEdit(first, applyMergePatch(first, { [crm]: null, [proxmox]: { storage: { left: null } } }))
+  assert.match(effects.find(isRefusalEffect)?.detail ?? '', /used by guest \d+ on pve1 \(a disk on left\)\. Fix/)
+})
+
 test('a plan whose refusal depends on the hosts says so last', () => {
   const first = applyMergePatch(baseLab, { [crm]: vm({ disk: '900GiB' }) })
   const { result, effects } = planEdit(first, applyMergePatch(first, { [crm]: { destroy: 'crm' } }))

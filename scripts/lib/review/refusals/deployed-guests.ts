@@ -44,6 +44,7 @@ const firstAssumedMount = 900
 export function hideAssumedNames(text: string): string {
   return text
     .replaceAll(/([\w.-]+):vm-\d+-assumed-\w+(?:,\w+=[^\s,;)]+)*/g, 'a disk on $1')
+    .replaceAll(/(guest \d+ on \S+ \(a disk on [\w.-]+\))(?:, \1)+/g, '$1')
     .replaceAll(` on ${unknownStorage}`, '')
     .replaceAll(/\bmp9\d\d at /g, 'the mount at ')
     .replaceAll(/\bmp9\d\d\b/g, 'mpN')
