@@ -5,6 +5,10 @@ import type { LabFiles } from './workstation.ts'
 
 export interface Lockout {
   readonly files: LabFiles
+  /** The server's file that causes the lockout. */
+  readonly path: string
+  /** Whether a step of the firewall comes first, which only the deployer rolls back. */
+  readonly followsFirewall?: boolean
   /**
    * Prepares the network so that the lockout takes effect immediately. Returns a function that ends the preparation.
    */
@@ -47,7 +51,10 @@ export const workingLab: LabFiles = {
   ...nftablesConf('tcp dport 23 drop'),
 }
 
+/** The firewall's rules name the port too. */
 export const wrongPort: Lockout = {
+  path: '/etc/network/interfaces',
+  followsFirewall: true,
   files: {
     [`nodes/${serverName}.yaml`]: `id: 1
 addresses:
@@ -63,6 +70,7 @@ addresses:
  * Makes the server ignore all ARP requests. No older file sets this variable, so restoring the files does not reset it.
  */
 export const badSysctl: Lockout = {
+  path: '/etc/sysctl.d/',
   files: { 'services/sysctl.yaml': `${sysctl}    net.ipv4.conf.all.arp_ignore: 8\n` },
   prepare: async (server) => {
     // Otherwise the server's own ARP requests would refill the gateway's cache now and then.
@@ -74,5 +82,6 @@ export const badSysctl: Lockout = {
 
 /** Allows SSH only from a subnet that the workstation is not in. Established connections are cut too. */
 export const badFirewall: Lockout = {
+  path: '/etc/nftables.conf',
   files: nftablesConf('ip saddr != 198.51.100.0/24 tcp dport 22 drop'),
 }

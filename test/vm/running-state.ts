@@ -14,3 +14,5 @@ export async function readKernelState(server: Server): Promise<string> {
   const sections = Object.entries(commands).map(([title, command]) => `echo "# ${title}"; ${command}`)
   return await server.console(sections.join('\n'))
 }
+
+export const omitRuleset = (state: string): string => state.replace(/# ruleset[^]*/, '')

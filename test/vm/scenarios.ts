@@ -2,7 +2,7 @@
 import * as assert from 'uvu/assert'
 import { assertSuccess, type DeployedLab } from './deployed-lab.ts'
 import type { Lockout } from './lab-files.ts'
-import { readKernelState } from './running-state.ts'
+import { omitRuleset, readKernelState } from './running-state.ts'
 import { serverName, type Server } from './server.ts'
 
 export interface RollbackTrigger {
@@ -41,10 +41,12 @@ export async function assertRollback(lab: DeployedLab, lockout: Lockout, trigger
   const endPreparation = await lockout.prepare?.(server)
   const deployment = lab.deploy()
   try {
-    const generation = await waitUntilArmed(server)
+    const generation = await waitUntilArmed(server, lockout)
     await trigger.run(server, generation)
     await assertReverted(server, generation, trigger)
-    assert.fixture(await readKernelState(server), before, 'the running state differs from that before the step')
+    const ofStep = (state: string) => (lockout.followsFirewall ? omitRuleset(state) : state)
+    const after = await readKernelState(server)
+    assert.fixture(ofStep(after), ofStep(before), 'the running state differs from that before the step')
     assert.is(await server.ssh('hostname'), serverName)
     assert.is((await server.countBoots()) - boots, trigger.boots, 'the server needed a further reboot')
   } finally {
@@ -68,9 +70,10 @@ export async function assertCleanBoot(server: Server): Promise<void> {
   assert.is(cycles, '', 'systemd found an ordering cycle')
 }
 
-/** Returns the generation's name. */
-async function waitUntilArmed(server: Server): Promise<string> {
-  const script = `cd ${generations}; until set -- */armed; [ -e "$1" ]; do sleep 0.5; done; echo "\${1%/armed}"`
+/** Returns the name of the generation that writes the lockout's file. */
+async function waitUntilArmed(server: Server, { path }: Lockout): Promise<string> {
+  const isArmed = `set -- */armed; [ -e "$1" ] && grep -q '^file.*${path}' "\${1%/armed}/plan"`
+  const script = `cd ${generations}; until ${isArmed}; do sleep 0.5; done; echo "\${1%/armed}"`
   return await server.console(script, 300)
 }
 
