@@ -98,4 +98,17 @@ scenario(
   () => renderShop({}, null),
 )
 
+scenario(
+  'an item on a node that has lost power is not blamed',
+  async (bench) => {
+    const powerCut = onActivation(() => bench.lab.node('pve1').kill())
+    const { exit, broken = [] } = await bench.deployOnce(renderShop(badDatabase, {}, ['pve1']), powerCut)
+
+    const shop = broken.find(({ name }) => name === 'custom.shop')
+    assert.equal([exit, shop?.state], [4, 'unknown'])
+    assert.match(`${shop?.what}: ${shop?.next}`, /^custom\.shop on pve1 cannot be checked .*once the host responds/)
+  },
+  () => renderShop({}, {}, ['pve1']),
+)
+
 test.run()

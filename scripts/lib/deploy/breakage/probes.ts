@@ -113,8 +113,13 @@ function describeBrokenPart(faults: readonly (ProbeFault & { readonly host: stri
   const { part, state, reason, host: first } = faults[0]!
   const hosts = [...new Set(faults.map(({ host }) => host))].toSorted()
   const detail = hosts.length === 1 ? reason : `on ${first}: ${reason}`
+  const subject = `${part} on ${abbreviateHostList(hosts)}`
 
-  const what = `${part} on ${abbreviateHostList(hosts)} fails its probe (${detail})`
+  if (faults.every((fault) => fault.state === 'unknown')) {
+    const what = `${subject} cannot be checked (${detail})`
+    return { kind: 'probe', name: part, hosts, state, what, next: 'run "quorate status" once the host responds again' }
+  }
+  const what = `${subject} fails its probe (${detail})`
   const next = `check what ${part} needs from the other changes; if it is no longer wanted, remove it in the same commit`
   return { kind: 'probe', name: part, hosts, state, what, next }
 }
