@@ -9,6 +9,7 @@ import type { IntendedDifference } from './differences.ts'
 import { accessDifferences } from './intended/access.ts'
 import { fileDifferences } from './intended/files.ts'
 import { findingDifferences } from './intended/findings.ts'
+import { guestDifferences } from './intended/guests.ts'
 import { helpDifferences } from './intended/help.ts'
 import { historyDifferences } from './intended/histories.ts'
 import { planDifferences } from './intended/plans.ts'
@@ -143,6 +144,7 @@ export const intendedDifferences: Readonly<Record<string, readonly IntendedDiffe
     ...findingDifferences,
     ...fileDifferences,
     ...planDifferences,
+    ...guestDifferences,
     ...accessDifferences,
     ...historyDifferences,
   ],

@@ -89,11 +89,12 @@ export const planDifferences: readonly IntendedDifference[] = [
     reason:
       'A change of records ends as soon as the daemon proves it, so the plan has that check, less time and a new digest.',
     where: printedPlans,
-    beside: /^\+ +"isRecordsOnly": true,$|^\+ \d+ +\w+ +(?:quorate\/visitors\.nft|dnsmasq\.\w+) .* 3 s$/,
+    beside:
+      /^\+ +"isRecordsOnly": true,$|^\+ \d+ +\w+ +(?:quorate\/visitors\.nft|dnsmasq\.\w+|prometheus\/\S+) .* 3 s$/,
     lines: [
       /^[-+] +"(?:seconds": \d+|digest": "\w{64}"),?$/,
       /^[-+](?:rollout \w{8} .*|\d+ hosts?, \d+ files?, \d+ steps? in \d+ waves?, about .*)$/,
-      /^[-+] \d+ +\w+ +(?:quorate\/visitors\.nft|dnsmasq\.\w+) .* \d+ s$/,
+      /^[-+] \d+ +\w+ +(?:quorate\/visitors\.nft|dnsmasq\.\w+|prometheus\/\S+) .* \d+ s$/,
       /^\+ +(?:[[\]{}],?|"(?:reloaded|run)": \[|"is(?:Kernel|Records)Only": true,)$/,
       /^\+ +"(?:nft|list|table|inet|quorate_visitors|stdout": "comment \\"lets in \w+\\"|unit": "zerotier-one\.service)",?$/,
     ],
@@ -214,5 +215,34 @@ export const planDifferences: readonly IntendedDifference[] = [
     where: printedPlans,
     beside: /^\+headline: May be unable to /,
     lines: /^\+(?:may be refused: the dry run, |headline: Changes the settings of desk\.$)/,
+  },
+  {
+    reason: 'A plan with effects does not say that there is nothing to roll out.',
+    where: /^settings\/proxmox\..*: plan --base HEAD: stdout$/,
+    lines: /^(?:-nothing to roll out: |\+)no files change on any host$/,
+  },
+  {
+    reason: "The sentence about a bridge's VLAN mode needs no headline.",
+    where: printedPlans,
+    lines: /^[-+]effect vlan-mode-changed: .*VLANs that are in use on \w+ stop working /,
+  },
+  {
+    reason: "An item's changed check is recorded, and runs at the item's next change of any kind.",
+    where: /^settings\/custom\.NAME\.check.*: plan .*stdout$/,
+    lines: [
+      /^[-+](?: {2}! |effect command-not-run: .*"detail":")The changed check of page does not run on /,
+      /^(?:-headline: Does not run the new commands of|\+headline: Records an untested check for) page\.$/,
+    ],
+  },
+  {
+    reason: 'The plan says that the unit of a removed item stays enabled if stopping it could cost access.',
+    where: /^settings\/custom\.NAME\.hosts .*: plan .*stdout$/,
+    beside: /^\+.*No item uses page\.service /,
+    lines: [
+      /^\+(?:headline: Does not stop | {2}! No item uses |effect unit-left: )/,
+      /^-(?:headline: Interrupts | {2}- custom\.page is interrupted |effect service-interrupted: )/,
+      /^[-+](?:rollout \w{8} | +"digest": "\w{64}",$| +[\]{}],?$)/,
+      /^\+ +"(?:unusedUnits": \[|outcome": "kept-for-access",|unit": "page\.service")$/,
+    ],
   },
 ]
