@@ -131,8 +131,14 @@ export const newHistoryTexts: readonly RegExp[] = [
   /^task \S+\n {2}fence .*\n {2}run .*(?:&& sync "\$file"|; zstd -t -q "\$file").*\n/gm,
 ]
 
-/** quorate's own programs that this version replaces in the histories' lab, after the release has deployed it. */
-export const replacedPrograms: readonly string[] = []
+/**
+ * quorate's own programs that this version replaces on the release's hosts: their paths there, with their sources. After
+ * the takeovers the release gets these sources too, because a new checksum would differ in every manifest and digest.
+ */
+export const replacedPrograms: ReadonlyMap<string, string> = new Map([
+  // Its advice for a disk mentions the guest's protection.
+  ['/etc/quorate/health.py', 'renderers/shared/health/health.py'],
+])
 
 /** Whether the first run records new manifests although no file changes. */
 export const hasNewManifests: boolean = false

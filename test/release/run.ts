@@ -5,7 +5,16 @@
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -16,7 +25,13 @@ import { formatCounts, oneFailure } from '../runner/counts.ts'
 import { withTempFolder } from '../tools/folders.ts'
 import { nodeTypeScriptArgs } from '../tools/typescript.ts'
 import { formatDifferences, sortOutIntended } from './differences.ts'
-import { historyLabEdits, intendedDifferences, lastRelease, newHistoryCommands } from './intended-differences.ts'
+import {
+  historyLabEdits,
+  intendedDifferences,
+  lastRelease,
+  newHistoryCommands,
+  replacedPrograms,
+} from './intended-differences.ts'
 import { listLabCases, type CaseFilter } from './lab-cases.ts'
 import { buildVersion, checkOutCommit } from './versions.ts'
 import type { CaseResult, ReleaseCase } from './worker.ts'
@@ -90,11 +105,17 @@ function alignHistoryLab(oldRoot: string): void {
   writeFileSync(path, text)
 }
 
+function alignPrograms(oldRoot: string): void {
+  const sources = replacedPrograms.values().filter((source) => existsSync(join(oldRoot, source)))
+  for (const source of sources) copyFileSync(join(repositoryRoot, source), join(oldRoot, source))
+}
+
 /** The old version's results are valid as long as the code that observes them is unchanged. */
 function openCache(commit: string, again: boolean): string {
   const code = readSourceTree('test/release', /\/with(out)?-hosts\.ts$/)
+  const programs = [...replacedPrograms.values()].map((source) => readFileSync(join(repositoryRoot, source), 'utf8'))
   const key = createHash('sha256')
-    .update(JSON.stringify([code, historyLabEdits, process.version, process.getuid?.()]))
+    .update(JSON.stringify([code, programs, historyLabEdits, process.version, process.getuid?.()]))
     .digest('hex')
   const parent = join(repositoryRoot, 'node_modules/.cache/quorate/releases', commit)
   mkdirSync(parent, { recursive: true })
@@ -174,10 +195,16 @@ await withTempFolder(async (folder) => {
   const oldRoot = realpathSync(folder)
   checkOutCommit(commit, oldRoot)
   alignHistoryLab(oldRoot)
-  if (labCases.length > 0) await Promise.all([oldRoot, repositoryRoot].map(buildVersion))
   const args = [oldRoot, openCache(commit, again)]
+  const { histories = [], takeovers = [] } = Object.groupBy(hostCases, ({ kind }) =>
+    kind === 'history' ? 'histories' : 'takeovers',
+  )
+  await runCases(takeovers, args, results)
+
+  alignPrograms(oldRoot)
+  if (labCases.length > 0) await Promise.all([oldRoot, repositoryRoot].map(buildVersion))
   // Separate workers, because a process that holds the harnesses takes longer to start git.
-  await runCases(hostCases, args, results)
+  await runCases(histories, args, results)
   await runCases(labCases, args, results)
 })
 const failed = report(results, commit)

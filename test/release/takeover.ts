@@ -68,7 +68,7 @@ async function assertNothingToDo(now: Harness, bench: Parameters<Harness['runDep
     const staged = calls.flatMap(({ verb, input }) => (verb === 'stage' ? input : []))
     const work = staged.filter(([kind]) => kind === 'file' || kind === 'act')
     const isUpgrade =
-      work.length > 0 && work.every(([kind, , , path = '']) => kind === 'file' && replacedPrograms.includes(path))
+      work.length > 0 && work.every(([kind, , , path = '']) => kind === 'file' && replacedPrograms.has(path))
     const stepVerbs = isUpgrade ? ['open', 'stage', 'arm', 'activate', 'confirm', 'prune'] : []
     const recordVerbs = hasNewManifests && work.length === 0 ? ['open', 'stage', 'record', 'prune'] : []
     const allowed = isFirst ? ['guestfiles', ...stepVerbs, ...recordVerbs] : []

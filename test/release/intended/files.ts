@@ -29,20 +29,6 @@ export const fileDifferences: readonly IntendedDifference[] = [
     ],
   },
   {
-    reason: "The health check's advice for a disk mentions the guest's protection, which changes its checksums.",
-    where: /: (?:render|diff) --json(?: --base HEAD)?: stdout$/,
-    beside: /Finds the storages and pools that this node should have/,
-    lines: [
-      /^[-+] +"(?:hunks": "@@ .{0,20}@@\\n\+)?# Written by quorate: [^"]*(?:\\"){3}\\n\+?Finds the storages and pools /,
-      /^[-+] +(?:"\w{64}": \[|\],?|"(?:content|renderHash|after|contentAfter)": "\w{64}",?|"added": \d+,)$/,
-    ],
-  },
-  {
-    reason: 'So a plan that adds or removes the health check has a new digest.',
-    where: /^settings\/lab\.notify (?:set|taken out), as a change: plan .*stdout$/,
-    lines: /^[-+]rollout \w{8} /,
-  },
-  {
     reason: 'The pods of k3s talk over its network, which changes its configuration and the checksums of that file.',
     where: /: render --json: stdout$/,
     beside: /^\+ +"flannelInterface": \{$/,

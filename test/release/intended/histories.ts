@@ -123,4 +123,9 @@ export const historyDifferences: readonly IntendedDifference[] = [
     lines:
       /^\+ +(?:\},|\{|"id": "record-return:mail",|"kind": "record-return",|"routine": true,|"subject": "mail",|"when": "after-rollout")$/,
   },
+  {
+    reason: 'Guests are backed up by default, so the advice for a missing backup is to wait for the job.',
+    where: /^histories\/.*: status$/,
+    lines: /^[-+] {2}! no recent backup: \w+; (?:set "backup"|wait for the next backup), or check the job /,
+  },
 ]
