@@ -50,6 +50,14 @@ assert.is(untouched.length, 2)
 await assertQuorumHasHeld(restarted)
 
 assert.equal(await deploy(script('restart')), [], 'the revert has nothing to do')
+
+const [down = ''] = nodes
+await sh(down, 'systemctl stop corosync')
+assert.equal(await deploy(script('status'), 4), [], 'no script runs while a vote is missing')
+await sh(down, 'systemctl start corosync')
+await sh(down, 'until corosync-quorumtool -s | grep -q "^Total votes: *3"; do sleep 1; done')
+assert.equal((await deploy(script('status'))).toSorted(), nodes)
+
 await deploy([])
 await onEachNode('test ! -e /usr/local/bin/tune')
 await pass()
