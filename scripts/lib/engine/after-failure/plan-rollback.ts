@@ -1,5 +1,5 @@
 /** Plans the rollout that takes the hosts from their confirmed steps back to the state before the run. */
-import type { Id } from '../../../../renderers/renderer.ts'
+import { clusterFilesystemId, type GroupMember, type Id } from '../../../../renderers/renderer.ts'
 import { listRenderedGroups } from '../../bundle/list-groups.ts'
 import { isSshdPath } from '../../../../renderers/shared/access-paths.ts'
 import { listRenderedFileChanges, type FileChange } from '../../bundle/compare.ts'
@@ -81,12 +81,14 @@ export async function planRollback(
 
 /**
  * Stopping such a quorum, as that of a new etcd, takes nothing down that worked before the run. `input` leads from the
- * current state back. A new corosync cluster stays, because its nodes cannot write to /etc/pve without the quorum.
+ * current state back. A new Proxmox VE cluster stays, because its nodes cannot write to /etc/pve without the quorum.
  */
 function listQuorumsStartedByRun(input: RolloutPlannerInput): readonly Id[] {
   const earlier = new Set(listRenderedGroups(input.after).map(({ id }) => id))
   const started = listRenderedGroups(input.before).filter(({ id, kind }) => kind === 'quorum' && !earlier.has(id))
-  return started.filter(({ id, external }) => id !== 'corosync' && external === undefined).map(({ id }) => id)
+  const servesPmxcfs = ({ host, provides }: GroupMember) => provides.includes(clusterFilesystemId(host))
+  const stoppable = started.filter(({ members, external }) => external === undefined && !members.some(servesPmxcfs))
+  return stoppable.map(({ id }) => id)
 }
 
 /** Includes failed steps, whose own rollback cannot restore a lease while the server has the new reservation. */
