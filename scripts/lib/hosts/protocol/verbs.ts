@@ -381,7 +381,9 @@ export const hostScriptVerbs = {
   }),
   'cluster-settled': fenced('finish creating or joining the cluster', {}),
   'cluster-restart': fenced('restart corosync and pve-cluster', { restarted: done }),
-  'cluster-tell': fenced('run pvecm', { told: requiredRecord({ exit: exitCodeField, output: base64TextField }) }),
+  'cluster-tell': fenced('change the cluster', {
+    told: requiredRecord({ exit: exitCodeField, output: base64TextField }),
+  }),
   'cluster-enter': fenced("copy the deployer's SSH key", { enters: requiredRecord({ file: nonEmptyField }) }),
   'cluster-key': fenced("show root's public SSH key", { key: requiredRecord({ line: base64TextField }) }),
   'cluster-let': fenced("authorize another node's SSH key", {}),
