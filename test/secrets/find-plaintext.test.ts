@@ -142,7 +142,6 @@ password_encryption = scram-sha-256
 ADMIN_TOKEN='$argon2id$v=19$m=65540,t=3,p=4$c2FsdA$aGFzaA'
 rootpw {SSHA}aGFzaGFuZHNhbHQ=
 Password: see the wiki
-token eva@pve!deploy
 # The token: it must be long
 ssl_client_key = client.key
 grep -q -- '-----BEGIN PRIVATE KEY-----' "$1"
@@ -186,6 +185,11 @@ test('the whole value is found, whatever characters it has', () => {
     for (const row of ['PASSWORD=§', '  - PASSWORD=§', 'password = §', 'app --password "§"', '{"password": "§"}'])
       assert.equal(describe(`${row.replace('§', () => value)}\n`), [`password ${value}`], row)
   assert.equal(describe('amqp://app:p@ss4word@queue/'), ['password p@ss4word'])
+})
+
+test('the name of an API token is no secret, but a setting of that form is', () => {
+  assert.equal(describe('token eva@pve!deploy'), [])
+  for (const text of ['token: P@ss!word', 'token P@ss!word\n']) assert.equal(describe(text), ['password P@ss!word'])
 })
 
 test('a token in place of the user in a URL is found', () => {

@@ -144,8 +144,8 @@ function selectLiteral(
   const isExpression = !isQuoted && expressionPattern.test(value) && !isRandomAfterSymbol(value)
   // Compose, Kubernetes and quorate itself refer to a stored secret in this way.
   const isSecretName = name === 'secret' && /^[a-z]+\d?(?:[._-][a-z]+\d?)+$/.test(value)
-  // The ID of an API token in Proxmox VE.
-  const isTokenId = name === 'token' && /^[^\s@]+@[\w.-]+![A-Za-z][\w.-]*$/.test(value)
+  // quorate's name for an API token of Proxmox VE. In a longer text, a password may have that form.
+  const isTokenId = /^token [^\s@]+@[\w.-]+![A-Za-z][\w.-]*$/.test(text)
   const isOther = isSentence || isExpression || isSecretName || isTokenId
   return !isOther && isLiteralSecret(value, strength) ? [{ start, end, name }] : []
 }
