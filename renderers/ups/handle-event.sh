@@ -52,7 +52,8 @@ on-battery | check-battery) check_battery ;;
 time-is-up)
   if has_status CAL; then
     # A calibration runs on battery although there is mains power. The timer is restarted in the background, because upssched waits for this script.
-    NOTIFYTYPE=ONBATT /sbin/upssched &
+    # The first call dies of SIGPIPE if the old timer's process exits just then.
+    { NOTIFYTYPE=ONBATT /sbin/upssched || NOTIFYTYPE=ONBATT /sbin/upssched; } &
   elif [ -e "$on_battery" ] && ! is_on_mains; then
     shut_down 'the UPS has been on battery for too long'
   fi

@@ -138,6 +138,8 @@ export const newHistoryTexts: readonly RegExp[] = [
 export const replacedPrograms: ReadonlyMap<string, string> = new Map([
   // Its advice for a disk mentions the guest's protection.
   ['/etc/quorate/health.py', 'renderers/shared/health/health.py'],
+  // It tries again to restart the timer during a calibration.
+  ['/etc/nut/quorate-handle-event', 'renderers/ups/handle-event.sh'],
 ])
 
 /** Whether the first run records new manifests although no file changes. */

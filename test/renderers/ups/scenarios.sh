@@ -85,6 +85,17 @@ expect_up() {
     if [ -e "/mnt/$node/down" ] || ! kill -0 "$(cat "/mnt/$node/pid")"; then fail "$node has shut down"; fi
   done
 }
+# The real upssched dies like this now and then. upsmon makes the first call.
+kill_first_timer_restart() {
+  cp /sbin/upssched /mnt/upssched
+  cat >/mnt/dying-upssched <<'END'
+#!/bin/sh
+if [ "$NOTIFYTYPE" = ONBATT ] && ! mkdir /run/nut/started && mkdir /run/nut/died; then kill -PIPE $$; fi 2>/dev/null
+exec /mnt/upssched
+END
+  chmod 755 /mnt/dying-upssched
+  mount --bind /mnt/dying-upssched /sbin/upssched
+}
 # dummy-ups cannot switch anything off, but logs the attempt.
 cuts_power() { (on n1 /lib/systemd/system-shutdown/nutshutdown) 2>&1 | grep -q 'Initiating UPS shutdown'; }
 
@@ -137,6 +148,7 @@ low-battery-after-self-test)
   ;;
 calibration)
   set_timers 2 600
+  kill_first_timer_restart
   start_all 'OB CAL'
   expect_up 6
   write_status OB
