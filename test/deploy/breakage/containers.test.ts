@@ -116,4 +116,23 @@ scenario('a rollback that does not bring a container back exits with 4', async (
   assert.match(outcome.failure?.what ?? '', 'healthyWithinSeconds')
 })
 
+// On a guest, the report only says that the guest does not answer.
+const onNode = {
+  'lab.yaml': appLabFiles['lab.yaml'].replace('proxmox', 'debian'),
+  'nodes/pve1.yaml': null,
+  'nodes/docker.yaml': appLabFiles['nodes/pve1.yaml'],
+  'guests/docker.yaml': null,
+  'services/proxmox.yaml': null,
+}
+
+test('an application on a node that has lost power is not blamed', () =>
+  withDeployedApps(renderAppLab(base, onNode), async (bench) => {
+    const powerCut = onActivation(() => bench.lab.node('docker').kill())
+    const { exit, broken = [] } = await bench.deployOnce(renderAppLab(base, onNode, tuned), powerCut)
+
+    const shop = broken.find(({ name }) => name === 'apps.shop')
+    assert.equal([exit, shop?.state], [4, 'unknown'])
+    assert.match(`${shop?.what}: ${shop?.next}`, /^shop on docker cannot be checked .*once the host responds/)
+  }))
+
 test.run()

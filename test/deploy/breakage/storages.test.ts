@@ -47,6 +47,18 @@ scenario(
 )
 
 scenario(
+  'a storage of a node that has lost power is not blamed',
+  async (bench) => {
+    const powerCut = onActivation(() => bench.lab.node('pve1').kill())
+    const { broken = [] } = await bench.deployOnce(renderBackups(undefined, edit('pve1')), powerCut)
+
+    const vault = broken.find(({ name }) => name === 'vault')
+    assert.match(`${vault?.what}: ${vault?.next}`, /^the storage "vault" on pve1 cannot be checked: .*once the host/)
+  },
+  renderBackups,
+)
+
+scenario(
   'a new backup storage that is offline exits with 4 and stays, until a commit corrects it',
   async (bench) => {
     serveOnly(bench, 'attic', '/copies')

@@ -25,6 +25,12 @@ export interface Moment {
   readonly only?: { readonly host: string; readonly part: string }
 }
 
+/** For what its host could not be asked about. Nothing suggests that the commit is at fault, so the advice does not. */
+export function describeUnchecked(subject: string, reason?: string): Pick<Breakage, 'what' | 'next'> {
+  const what = `${subject} cannot be checked${reason === undefined ? '' : ` (${reason})`}`
+  return { what, next: 'run "quorate status" once the host responds again' }
+}
+
 /** How long something may stay down, before the timeout factor. A program that was restarted may be slow to start. */
 export const settleSeconds = { usual: 30, afterRestart: 120 } as const
 

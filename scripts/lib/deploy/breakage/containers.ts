@@ -15,7 +15,7 @@ import { runBatchedCommands } from '../../hosts/probe.ts'
 import type { LabFacts } from '../../hosts/state/facts.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { findProbeFaults, listPartProbes, type PartProbe, type ProbeFault } from '../health/probes.ts'
-import { findLastingFaults, settleSeconds, type Moment } from './comparison.ts'
+import { describeUnchecked, findLastingFaults, settleSeconds, type Moment } from './comparison.ts'
 
 function listContainerProbes(bundle: HostConfigBundle | null | undefined): readonly PartProbe[] {
   const hasApplications = bundle?.parts.some(({ application }) => application !== undefined) === true
@@ -88,9 +88,12 @@ function describeProblems({ probe, result, reason }: ProbeFault): string {
 
 function describeBrokenApplication(host: string, fault: ProbeFault): Breakage {
   const { part, probe, state } = fault
-  const what = `${probe.subject} on ${host}: ${describeProblems(fault)}`
+  const subject = `${probe.subject} on ${host}`
+  const breakage = { kind: 'probe', name: part, hosts: [host], state } as const
+  if (state === 'unknown') return { ...breakage, ...describeUnchecked(subject, fault.reason) }
+
   const next = `check what ${probe.subject} needs from the changes, and correct or revert the commit; if it only needs longer to start, raise its healthyWithinSeconds`
-  return { kind: 'probe', name: part, hosts: [host], state, what, next }
+  return { ...breakage, what: `${subject}: ${describeProblems(fault)}`, next }
 }
 
 function warnAboutContainers({ report }: DeploymentRun, host: string, fault: ProbeFault, state: string): void {

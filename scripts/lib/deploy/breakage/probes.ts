@@ -9,7 +9,7 @@ import { isContainerProbe } from '../../hosts/container-problems.ts'
 import { abbreviateHostList } from '../../hosts/host-selection.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
 import { findProbeFaults, listPartProbes, type PartProbe, type ProbeFault } from '../health/probes.ts'
-import { findLastingFaults, settleSeconds, type BaselineReader, type Moment } from './comparison.ts'
+import { describeUnchecked, findLastingFaults, settleSeconds, type BaselineReader, type Moment } from './comparison.ts'
 import { findBrokenContainers, recordContainerBaseline } from './containers.ts'
 import type { RunScope } from './scope.ts'
 
@@ -47,7 +47,7 @@ export const watchProbes: BaselineReader = async (run, state, scope) => {
     })
     const byPart = Map.groupBy(
       found.flatMap(({ faults }) => faults),
-      ({ part }) => part,
+      ({ part, state: health }) => `${part} ${health}`,
     )
     return [...found.flatMap(({ broken }) => broken), ...byPart.values().map(describeBrokenPart)]
   }
@@ -115,11 +115,10 @@ function describeBrokenPart(faults: readonly (ProbeFault & { readonly host: stri
   const detail = hosts.length === 1 ? reason : `on ${first}: ${reason}`
   const subject = `${part} on ${abbreviateHostList(hosts)}`
 
-  if (faults.every((fault) => fault.state === 'unknown')) {
-    const what = `${subject} cannot be checked (${detail})`
-    return { kind: 'probe', name: part, hosts, state, what, next: 'run "quorate status" once the host responds again' }
-  }
+  const breakage = { kind: 'probe', name: part, hosts, state } as const
+  if (state === 'unknown') return { ...breakage, ...describeUnchecked(subject, detail) }
+
   const what = `${subject} fails its probe (${detail})`
   const next = `check what ${part} needs from the other changes; if it is no longer wanted, remove it in the same commit`
-  return { kind: 'probe', name: part, hosts, state, what, next }
+  return { ...breakage, what, next }
 }

@@ -28,7 +28,7 @@ import {
 } from '../health/storages.ts'
 import { isStorageSecret } from '../refusals/config-changes.ts'
 import { listPlannedChanges } from '../step-writes.ts'
-import { findLastingFaults, settleSeconds, type BaselineReader, type Moment } from './comparison.ts'
+import { describeUnchecked, findLastingFaults, settleSeconds, type BaselineReader, type Moment } from './comparison.ts'
 import type { RunScope } from './scope.ts'
 
 interface NodeBaseline {
@@ -156,8 +156,9 @@ function describeOfflineStorage(faults: readonly OfflineStorage[]): Breakage {
   const subject = `the ${kind === 'backup' ? 'new backup ' : ''}storage "${id}"`
 
   const nodes = abbreviateHostList(hosts)
+  const breakage = { kind: 'storage', name: id, hosts, state, ...(kind === 'backup' && { isNew: true }) } as const
+  if (state === 'unknown') return { ...breakage, ...describeUnchecked(`${subject} on ${nodes}`) }
+
   const offline = kind === 'other' ? 'deployed, but offline' : 'offline'
-  const what = state === 'down' ? `${subject} is ${offline} on ${nodes}` : `${subject} cannot be checked on ${nodes}`
-  const next = adviseOnOfflineStorage(id)
-  return { kind: 'storage', name: id, hosts, state, ...(kind === 'backup' && { isNew: true }), what, next }
+  return { ...breakage, what: `${subject} is ${offline} on ${nodes}`, next: adviseOnOfflineStorage(id) }
 }

@@ -20,7 +20,8 @@ export function failAfterLastStep(broken: readonly Breakage[]): RunFailure {
   const failure = describeBreakages(stopped, 'it worked before this run')
   const slow =
     'if it only needs longer to start, allow for that with withinSeconds in a probe of its item, or raise timeoutFactor'
-  const mayBeSlow = stopped.some(
+  const down = stopped.filter(({ state }) => state === 'down')
+  const mayBeSlow = down.some(
     ({ kind, name }) => kind === 'backend' || (kind === 'probe' && parseApplicationPartId(name) === null),
   )
   return { failure: { ...failure, next: mayBeSlow ? `${failure.next}; ${slow}` : failure.next }, exit: 3 }
