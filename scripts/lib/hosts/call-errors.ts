@@ -7,7 +7,7 @@ import {
   failed,
   traitsOfHostOutput,
   type Failure,
-  type FailureError,
+  FailureError,
 } from '../failure.ts'
 import { hidePlaintextSecrets } from '../../../renderers/shared/plaintext-secrets/hide-secrets.ts'
 
@@ -55,6 +55,13 @@ export function refusedCallError(host: string, purpose: string, { code, text }: 
 }
 
 export class MalformedHostReplyError extends UnusableHostError {}
+
+/** Returns the error if hosts did not respond. Throws a refusal, and the error of a run that another has superseded. */
+export function tolerateLostConnection(error: unknown): FailureError {
+  const hasResponded = error instanceof HostRefusedCallError || error instanceof MalformedHostReplyError
+  if (hasResponded || !(error instanceof FailureError) || error.exit === 5) throw error
+  return error
+}
 
 /** The error for a reply that cannot be decoded. `next` says how to fix it, if that is known. */
 export function malformedReplyError(

@@ -3,7 +3,7 @@ import { timeoutFactor } from '../bundle/timeout-factors.ts'
 import { failed, FailureError, type Failure } from '../failure.ts'
 import type { Clock } from '../clock.ts'
 import { formatGibibytes } from '../format-bytes.ts'
-import { HostRefusedCallError, MalformedHostReplyError } from './call-errors.ts'
+import { tolerateLostConnection } from './call-errors.ts'
 import { doublingPauses, pollUntil } from './poll-until.ts'
 import type { Session } from './session.ts'
 
@@ -72,12 +72,6 @@ export async function waitForHostJob<Status extends object>(
   }
   if (isLeaseInDoubt) await keepLease()
   return last
-}
-
-function tolerateLostConnection(error: unknown): FailureError {
-  const hasResponded = error instanceof HostRefusedCallError || error instanceof MalformedHostReplyError
-  if (hasResponded || !(error instanceof FailureError) || error.exit === 5) throw error
-  return error
 }
 
 const size = String.raw`\d{1,4}(?:\.\d\d?)? (?:B|[KMGTP]iB)`

@@ -99,11 +99,12 @@ scenario(
 )
 
 scenario(
-  'an item on a node that has lost power is not blamed',
+  'if the only node loses power, the report names the failed step, and blames neither an item nor the lock',
   async (bench) => {
     const powerCut = onActivation(() => bench.lab.node('pve1').kill())
-    const { exit, broken = [] } = await bench.deployOnce(renderShop(badDatabase, {}, ['pve1']), powerCut)
+    const { exit, failure, broken = [] } = await bench.deployOnce(renderShop(badDatabase, {}, ['pve1']), powerCut)
 
+    assert.match(`${failure?.where}: ${failure?.what}`, /^step 1.*pve1/)
     const shop = broken.find(({ name }) => name === 'custom.shop')
     assert.equal([exit, shop?.state], [4, 'unknown'])
     assert.match(`${shop?.what}: ${shop?.next}`, /^custom\.shop on pve1 cannot be checked .*once the host responds/)

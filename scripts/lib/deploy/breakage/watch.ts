@@ -5,6 +5,7 @@ import { listLabAuthoredServices } from '../../bundle/lab-authored-services.ts'
 import type { Breakage, RunFailure } from '../../engine/outcome.ts'
 import type { DeploymentRun } from '../../engine/run.ts'
 import { markRolloutStepConfirmed, type RolloutState } from '../../engine/step/rollout-state.ts'
+import { tolerateLostConnection } from '../../hosts/call-errors.ts'
 import type { DeployEvent, DeployEventListener } from '../../hosts/event.ts'
 import { findStopReason } from '../../hosts/stop.ts'
 import { mapConcurrently } from '../../map-concurrently.ts'
@@ -98,7 +99,10 @@ export function watchForBreakages(first: DeploymentRun): BreakageWatch {
       const isRolledBack = rollbackResults.size > 0
       const hasDestroyed = operations.listRecords().some(({ destroyed }) => destroyed !== undefined)
       const isCurrent = !isRolledBack && !hasDestroyed
-      const broken = (isCurrent ? compared : null) ?? (await findBreakages(run, compared !== null && !isRolledBack))
+      // Nodes that are down must not turn the run's failure into one of the lease.
+      const keepLease = async () => void (await run.keepLease?.().catch(tolerateLostConnection))
+      const compareAgain = () => findBreakages({ ...run, keepLease }, compared !== null && !isRolledBack)
+      const broken = (isCurrent ? compared : null) ?? (await compareAgain())
 
       if (broken.length > 0) run.progress.notices = { ...run.progress.notices, broken }
       return addRemainingBreakages(ending, broken)
