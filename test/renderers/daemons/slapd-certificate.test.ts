@@ -39,6 +39,8 @@ function readClients() {
   }
 }
 
+const testDouble = join(repositoryRoot, 'scripts/lib/simulator/bin/ldapwhoami')
+
 /** Returns who accepts a primary with this certificate. ldapwhoami stands in for Proxmox VE and nslcd. */
 function listAccepting(served: string): readonly string[] {
   writeFileSync(join(folder, 'served.pem'), served)
@@ -57,6 +59,8 @@ until ldapwhoami -Q -Y EXTERNAL -H ldapi://%2Frun%2Fprimary >&2; do sleep 0.1; d
 ldapadd -Q -Y EXTERNAL -H ldapi://%2Frun%2Fprimary -f ldap1/etc/ldap/frame.ldif >&2 || exit 199
 ${clients.join('\n')}
 ${probe.run.join(' ').replace('/etc/ldap/slapd.pem', 'served.pem')} >&2 && echo probe
+mkdir -p /run/host/etc/ldap /run/host/run/sim/loaded; touch /run/host/run/sim/loaded/slapd; cp served.pem /run/host/etc/ldap/slapd.pem
+QUORATE_ROOT=/run/host ${probe.run.join(' ').replace('ldapwhoami', `'${testDouble}'`)} >&2 && echo 'test double'
 touch /run/log; slapd -d sync -f /run/ldap2.conf -h ldapi://%2Frun%2Freplica 2>>/run/log &
 until grep -q 'ldap_sasl_bind_s failed' /run/log; do
   ldapsearch -Q -Y EXTERNAL -H ldapi://%2Frun%2Freplica -b dc=example,dc=lab -s base >&2 && echo replica && break
@@ -77,11 +81,11 @@ const it = (title: string, run: () => void) =>
   why === null ? test(title, run) : test.skip(`${title} (skipped: ${why})`, () => {})
 
 it("the realm, the desktops and the replica accept the lab's certificate", () => {
-  assert.equal(listAccepting(certificate), ['realm', 'desktop', 'probe', 'replica'])
+  assert.equal(listAccepting(certificate), ['realm', 'desktop', 'probe', 'test double', 'replica'])
 })
 
 it('they reject another certificate for the same address', () => {
-  assert.equal(listAccepting(generateCertificate()), ['probe'])
+  assert.equal(listAccepting(generateCertificate()), ['probe', 'test double'])
 })
 
 it("a server's probe fails if its own certificate lacks its address", () => {
