@@ -74,16 +74,18 @@ test("a server with a new address replaces a dead node, and each guest's configu
     ])
   }))
 
-test('a replacement that stops after the join continues, although pvecm has rewritten corosync.conf', () =>
-  useAndClose(startNodeReplacementLab(20, '203.0.113.12/24'), async (lab) => {
-    let hasJoined = false
-    const connect = interceptMessages(lab.bench.connect, ({ verb }, send) => {
-      hasJoined ||= verb === 'cluster-settled'
-      return hasJoined && verb === 'stage' ? Promise.reject(new Error('the connection is lost')) : send()
-    })
-    assert.is.not((await runNodeReplacement(lab, connect).catch(() => null))?.exit, 0)
-    assert.is((await runNodeReplacement(lab)).failure, null)
-    assert.equal((await lab.bench.deploy(lab.target)).steps, [])
-  }))
+// With a new address, the other nodes close their firewalls to the old one after corosync.conf has been written again.
+for (const address of ['203.0.113.12/24', '203.0.113.77/24'])
+  test(`a replacement at ${address} that stops after the join continues, although pvecm has rewritten corosync.conf`, () =>
+    useAndClose(startNodeReplacementLab(20, address), async (lab) => {
+      let hasJoined = false
+      const connect = interceptMessages(lab.bench.connect, ({ verb }, send) => {
+        hasJoined ||= verb === 'cluster-settled'
+        return hasJoined && verb === 'stage' ? Promise.reject(new Error('the connection is lost')) : send()
+      })
+      assert.is.not((await runNodeReplacement(lab, connect).catch(() => null))?.exit, 0)
+      assert.is((await runNodeReplacement(lab)).failure, null)
+      assert.equal((await lab.bench.deploy(lab.target)).steps, [])
+    }))
 
 test.run()

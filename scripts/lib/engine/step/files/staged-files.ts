@@ -124,11 +124,16 @@ export function manifestOfChangedFile(state: RolloutState, { host, path, kind }:
 }
 
 /**
- * Shared files do not exist yet on a node that has still to join the cluster, so they are recorded after the rollout.
+ * A file in /etc/pve is recorded after the rollout if it may change until then: if the node has still to join the
+ * cluster, or if another node's step writes it.
  */
-function canRecordNow({ membershipPlan }: RolloutState, host: string, { file }: DesiredFile): boolean {
+function canRecordNow({ membershipPlan, rollout }: RolloutState, host: string, { file }: DesiredFile): boolean {
+  if (isCoManagedFile(file)) return false
+  if (!isPmxcfsPath(file.path)) return true
+
   const isInside = membershipPlan === null || membershipPlan.existingMembers.some((member) => member.host === host)
-  return !isCoManagedFile(file) && (isInside || !isPmxcfsPath(file.path))
+  const writes = rollout.waves.flat().flatMap((step) => step.writes)
+  return isInside && writes.every(({ changes }) => changes.every(({ path }) => path !== file.path))
 }
 
 export function stageUnchangedFile({ file, hash }: DesiredFile): StagedFile {
