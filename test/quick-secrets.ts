@@ -3,23 +3,30 @@ import { generateKeyPairSync } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SecretValueProvider } from '../scripts/lib/bundle/fill-placeholders.ts'
-import { createFakeSecrets } from '../scripts/lib/secrets/fake-secrets.ts'
+import { createFakeSecrets, generateFakeCertificate } from '../scripts/lib/secrets/fake-secrets.ts'
 import { quoratePackageRoot } from '../scripts/lib/roots.ts'
 
 const folder = join(quoratePackageRoot, 'node_modules/.cache/quorate/test-keys')
 
-/** The keys are unique within one result, but every result uses the same keys. */
-export function cachedFakeSecrets(): SecretValueProvider {
-  return createFakeSecrets(new RsaKeyCache())
+/** The keys are unique within one result, but every result uses the same keys. Certificates are valid for `addresses`. */
+export function cachedFakeSecrets(addresses: readonly string[] = []): SecretValueProvider {
+  return createFakeSecrets(new SecretCache(addresses))
 }
 
-/** The cache of `createFakeSecrets`, by kind and id. It always has an RSA key, so that none is generated there. */
-class RsaKeyCache extends Map<string, string> {
+/** The cache of `createFakeSecrets`, by kind and id. It always has an RSA key or a certificate, so that none is generated there. */
+class SecretCache extends Map<string, string> {
   #given = 0
+  readonly #addresses: readonly string[]
+
+  constructor(addresses: readonly string[]) {
+    super()
+    this.#addresses = addresses
+  }
 
   override get(id: string): string | undefined {
-    const cached = super.get(id)
-    return cached === undefined && id.startsWith('rsa-key-pair ') ? cachedRsaKey((this.#given += 1)) : cached
+    if (this.has(id)) return super.get(id)
+    if (id.startsWith('certificate-and-key ')) return generateFakeCertificate(this.#addresses)
+    return id.startsWith('rsa-key-pair ') ? cachedRsaKey((this.#given += 1)) : undefined
   }
 }
 

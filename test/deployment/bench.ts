@@ -68,7 +68,7 @@ export async function startTestBench(
   const { configured, extraEndpoints, copyFrom, proxmox, uncreatedGuests, ...timeouts } = options
   const folder = createMemoryFolder('quorate-deployment-')
   if (copyFrom !== undefined) execFileSync('cp', ['-a', `${copyFrom}/.`, folder])
-  const secrets = cachedFakeSecrets()
+  const secrets = cachedFakeSecrets(rendering.traffic?.addresses.map(({ ip }) => ip))
   const hosts = { extraEndpoints, proxmox, uncreatedGuests, configured: configured ? secrets : undefined }
   const lab = await startSimulatedLab({ rendering, folder, pace, ...omitUndefined(hosts) })
   const { ssh, defaults } = createSimulatedDeployer(lab, rendering, 'test', timeouts)

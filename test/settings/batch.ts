@@ -104,15 +104,24 @@ function canBeDeployed({ keys, set, changed, without }: SettingBatch): boolean {
     // Renaming the lab releases its hosts, so other changes in that commit would not be compared with the previous
     // state.
     if (keys.length > 1 && renderLabValues(changed).lab !== renderLabValues(set).lab) return false
-    const legs = [
-      planCommitJourney(without, set),
-      planCommitJourney(set, changed),
-      planCommitJourney(changed, without),
-    ].flatMap((route) => route.legs)
-    return legs.every(({ byHand }) => byHand === null)
+    const commits = [
+      [without, set],
+      [set, changed],
+      [changed, without],
+    ] as const
+    if (commits.some(([from, to]) => leavesSshPortBehind(from, to))) return false
+    return commits.flatMap(([from, to]) => planCommitJourney(from, to).legs).every(({ byHand }) => byHand === null)
   } catch {
     return false
   }
+}
+
+/** A node follows the lab to another SSH port only if the lab configures its sshd. Otherwise the commit locks quorate out. */
+function leavesSshPortBehind(from: LabValues, to: LabValues): boolean {
+  const before = renderLabValues(from).hosts
+  const nodes = Object.values(renderLabValues(to).hosts).filter(({ kind }) => kind === 'node')
+  const unconfigured = nodes.filter(({ services }) => services['sshd'] === undefined)
+  return unconfigured.some(({ host, way }) => way.port !== (before[host]?.way.port ?? way.port))
 }
 
 interface LabValueEdit {

@@ -48,14 +48,19 @@ export async function deploySettingBatches(
       await deployTransition(`${names} changed`, changed)
       const previous = current
       await deployTransition(`${names} taken out`, without)
-      // Released nodes must be added back unchanged before they can be changed.
-      if (releasesNodes(previous, without)) await deployTransition(`${names} as it was`, previous)
+      // Released or removed nodes keep their SSH settings, so they are added back unchanged before they are changed.
+      if (releasesNodes(previous, without) || removesNodes(previous, without))
+        await deployTransition(`${names} as it was`, previous)
       await deployTransition(`${names} set`, set)
     }
   } finally {
     await lab.bench.close()
   }
   return { deployments, wrong }
+}
+
+function removesNodes(from: LabValues, to: LabValues): boolean {
+  return Object.keys(from).some((path) => path.startsWith('nodes/') && to[path] === undefined)
 }
 
 function releasesNodes(from: LabValues, to: LabValues): boolean {

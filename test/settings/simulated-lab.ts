@@ -18,6 +18,7 @@ import { stripChecksDemoCannotSimulate } from '../../scripts/cli/demo/unsimulate
 import { simulateHa } from '../deployment/labs/ha-lab.ts'
 import { runShellAsRoot } from '../deployment/run-shell-as-root.ts'
 import { createSshConnector } from '../../scripts/lib/ssh/connector.ts'
+import { fakeCheckout } from '../tools/fake-checkout.ts'
 import { getLabValue, type LabValues } from './lab-files.ts'
 import { renderLabValues } from './state.ts'
 
@@ -104,6 +105,7 @@ export async function startSettingsTestLab(first: LabValues, others: readonly La
         hosts: names,
         apply: true,
         connect,
+        checkout: fakeCheckout(),
         owner: 'test',
         run: 'by hand',
         token: 'release',
