@@ -156,7 +156,8 @@ function describeOfflineStorage(faults: readonly OfflineStorage[]): Breakage {
   const subject = `the ${kind === 'backup' ? 'new backup ' : ''}storage "${id}"`
 
   const nodes = abbreviateHostList(hosts)
-  const breakage = { kind: 'storage', name: id, hosts, state, ...(kind === 'backup' && { isNew: true }) } as const
+  const novelty = kind === 'backup' && ({ isNew: true } as const)
+  const breakage = { kind: 'storage', name: id, hosts, state, ...novelty } as const
   if (state === 'unknown') return { ...breakage, ...describeUnchecked(`${subject} on ${nodes}`) }
 
   const offline = kind === 'other' ? 'deployed, but offline' : 'offline'

@@ -100,7 +100,9 @@ export function watchForBreakages(first: DeploymentRun): BreakageWatch {
       const hasDestroyed = operations.listRecords().some(({ destroyed }) => destroyed !== undefined)
       const isCurrent = !isRolledBack && !hasDestroyed
       // Nodes that are down must not turn the run's failure into one of the lease.
-      const keepLease = async () => void (await run.keepLease?.().catch(tolerateLostConnection))
+      const keepLease = async () => {
+        await run.keepLease?.().catch(tolerateLostConnection)
+      }
       const compareAgain = () => findBreakages({ ...run, keepLease }, compared !== null && !isRolledBack)
       const broken = (isCurrent ? compared : null) ?? (await compareAgain())
 
